@@ -6,7 +6,7 @@ use crate::reading_time;
 use crate::screens::change::update as change;
 use crate::state::{Screen, State};
 
-/// The rate of [`Msg::Tick`]: how often time alone changes the screen.
+/// The rate of [`Msg::Tick`](crate::msg::Msg::Tick): how often time alone changes the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TickRate {
     /// Every minute: only ages change.
@@ -28,7 +28,7 @@ impl TickRate {
     }
 }
 
-/// Returns the rate at which to send [`Msg::Tick`].
+/// Returns the rate at which to send [`Msg::Tick`](crate::msg::Msg::Tick).
 pub fn pace(state: &State) -> TickRate {
     let typed = |screen: &Screen| match screen {
         Screen::Pins(pins) => pins.text.as_ref().is_some_and(|text| text.edited.is_some()),
