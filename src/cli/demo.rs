@@ -12,9 +12,7 @@ use crate::console::{ConsoleCluster, ConsoleSetup};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
-use pinnace_engine::registry::{
-    ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryLimits, RegistryTransport,
-};
+use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryTransport};
 use pinnace_engine::version_manifest::VersionManifestLoader;
 use swarm_sim::{HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside};
 
@@ -64,12 +62,7 @@ fn cluster(name: &str, sim: &Arc<Sim>, read_only: bool) -> Result<Cluster, Failu
             _ => RegistryConnectError::Refused(name, error.to_string()),
         })
     }));
-    let policy = ConnectionPolicy {
-        insecure: Vec::new(),
-        with_tls: None,
-        limits: RegistryLimits::default(),
-        user_agent: String::new(),
-    };
+    let policy = ConnectionPolicy::default();
     // The demo's registry holds the images of the built-in version manifest.
     let versions = VersionManifestLoader::built_in(&format!("{HUB}/pgedge"));
     Ok(Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default())).with_versions(versions))

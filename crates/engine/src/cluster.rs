@@ -128,7 +128,8 @@ impl Cluster {
                 // The same private address can be another registry in another swarm.
                 let with_tls = self.state.as_ref().filter(|_| !swarm.is_empty());
                 let with_tls = with_tls.map(|folder| folder.join(format!("{}.https-registries", safe_name(&swarm))));
-                ConnectionPolicy::of_cluster(insecure, &self.registries.settings, with_tls)
+                let cache = self.state.as_ref().map(|folder| folder.join("image-cache"));
+                ConnectionPolicy::of_cluster(insecure, &self.registries.settings, with_tls, cache)
             };
             let client = RegistryClient::new(policy, self.registries.credentials.clone());
             if self.docker.is_read_only() {

@@ -29,6 +29,8 @@ pub struct ConnectionPolicy {
     pub insecure: Vec<String>,
     /// The file that remembers which of them ever accepted TLS; `None` to remember it for this process only.
     pub with_tls: Option<PathBuf>,
+    /// The folder that keeps manifests and configurations; `None` to keep them for this process only.
+    pub cache: Option<PathBuf>,
     pub limits: RegistryLimits,
     /// The `User-Agent` of every request; empty means `pinnace/<version>`.
     pub user_agent: String,
@@ -47,10 +49,11 @@ impl ConnectionPolicy {
         mut insecure: Vec<String>,
         settings: &RegistrySettings,
         with_tls: Option<PathBuf>,
+        cache: Option<PathBuf>,
     ) -> Self {
         insecure.extend(settings.plain_http.iter().cloned());
         let user_agent = concat!("pinnace/", env!("CARGO_PKG_VERSION")).to_owned();
-        Self { insecure, with_tls, limits: RegistryLimits::default(), user_agent }
+        Self { insecure, with_tls, cache, limits: RegistryLimits::default(), user_agent }
     }
 
     /// Returns whether a registry, `host[:port]`, is declared insecure.

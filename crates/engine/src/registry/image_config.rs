@@ -2,6 +2,7 @@
 //!
 //! Each value is read separately: a value of an unexpected form is left out and does not affect the others.
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use pinnace_core::image::{Digest, Platform};
@@ -15,7 +16,7 @@ const LONGEST: usize = 4096;
 const MANY: usize = 1000;
 
 /// An image configuration, with the parts that describe the manifest kept apart.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ParsedImageConfig {
     /// The platform that the image is built for; `None` where the configuration does not name one.
     pub platform: Option<Platform>,

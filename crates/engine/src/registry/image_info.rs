@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::RegistryClientInner;
+use super::content::ManifestAnswer;
 use super::manifest_parser::{Manifest, ParsedImageManifest};
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::{ImageInfo, ImageLayer, IndexEntry, LookupError};
@@ -17,7 +18,7 @@ impl RegistryClientInner {
             Some(digest) => digest.clone(),
             None => self.learn(image).await?.digest,
         };
-        let top = self.manifest(image, &digest, None).await?;
+        let top = self.manifest(image, &digest, ManifestAnswer::NotAsked).await?;
         let mut about = ImageInfo {
             digest: digest.clone(),
             media_type: String::new(),
@@ -51,10 +52,13 @@ impl RegistryClientInner {
                     about.annotations.extend(index.annotations.clone());
                     let entry =
                         index.chosen().ok_or_else(|| LookupError::Other("the index lists no image".to_owned()))?;
-                    let below = self.manifest(image, &entry.digest, None).await.map_err(|why| match why {
-                        LookupError::NotFound => gone("manifest", &entry.digest),
-                        why => why,
-                    })?;
+                    let below =
+                        self.manifest(image, &entry.digest, ManifestAnswer::NotAsked).await.map_err(
+                            |why| match why {
+                                LookupError::NotFound => gone("manifest", &entry.digest),
+                                why => why,
+                            },
+                        )?;
                     about.manifest = entry.digest.clone();
                     chosen = Some(entry.clone());
                     manifest = below;

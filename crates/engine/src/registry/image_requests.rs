@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 use super::auth::{self, Challenge};
 use super::connection_policy::server_of;
+use super::content::ManifestAnswer;
 use super::error::{RegistryHttpError, content_type, refusal, web_page};
 use super::http::{HttpResponse, StreamedResponse};
-use super::image_config::{self, ParsedImageConfig};
 use super::manifest_parser::{self, Manifest};
 use super::rate_limit_headers::allowance;
 use super::redirects::join;
@@ -71,7 +71,7 @@ impl RegistryClientInner {
         if let Some(wanted) = image.digest.as_ref().filter(|wanted| **wanted != digest) {
             return Err(LookupError::Other(format!("asked for {wanted}, {} answered with {digest}", image.host)));
         }
-        let manifest = self.manifest(image, &digest, body).await?;
+        let manifest = self.manifest(image, &digest, body.map_or(ManifestAnswer::Exists, ManifestAnswer::Body)).await?;
         let mut fact = ResolvedImage::new(digest, None);
         match &*manifest {
             Manifest::Index(index) => {
@@ -100,41 +100,6 @@ impl RegistryClientInner {
             Err(LookupError::NotFound) => Ok(None),
             Err(why) => Err(why),
         }
-    }
-
-    /// Returns the manifest with this digest, read once per process; `body` is its text if the caller already has
-    /// it.
-    pub(super) async fn manifest(
-        &self,
-        image: &ImageRef,
-        digest: &Digest,
-        body: Option<Bytes>,
-    ) -> Result<Arc<Manifest>, LookupError> {
-        let cell = self.manifests.cell(digest);
-        let read = cell.get_or_try_init(|| async {
-            let body = if let Some(body) = body {
-                body
-            } else {
-                let path = format!("manifests/{digest}");
-                self.get_checked(image, &path, &manifest_parser::accepted(), digest, MOST).await?
-            };
-            Ok(Arc::new(manifest_parser::read(&body)))
-        });
-        read.await.cloned()
-    }
-
-    /// Returns the image configuration with this digest, read once per process.
-    pub(super) async fn configuration(
-        &self,
-        image: &ImageRef,
-        digest: &Digest,
-    ) -> Result<Arc<ParsedImageConfig>, LookupError> {
-        let cell = self.configs.cell(digest);
-        let read = cell.get_or_try_init(|| async {
-            let body = self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await?;
-            Ok(Arc::new(image_config::read(&body)))
-        });
-        read.await.cloned()
     }
 
     /// Sends a GET, and returns the answer of up to `most` bytes with the computed digest of its body.
@@ -185,7 +150,7 @@ impl RegistryClientInner {
     }
 
     /// Sends one request to a repository, reads the whole answer, and records the rate limit that it reports.
-    async fn ask(
+    pub(super) async fn ask(
         &self,
         image: &ImageRef,
         method: Method,
@@ -382,7 +347,7 @@ impl RegistryClientInner {
     }
 }
 
-fn digest_header(answer: &HttpResponse) -> Option<Digest> {
+pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
     Digest::parse(answer.headers.get("docker-content-digest")?.to_str().ok()?)
 }
 

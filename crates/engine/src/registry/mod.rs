@@ -6,7 +6,9 @@
 
 mod auth;
 mod connection_policy;
+mod content;
 mod decompress;
+mod disk_cache;
 mod engine_fallback_resolver;
 mod error;
 mod host_schemes;
@@ -73,6 +75,7 @@ struct RegistryClientInner {
     turns: Mutex<HashMap<String, Arc<Semaphore>>>,
     manifests: DigestCache<Manifest>,
     configs: DigestCache<ParsedImageConfig>,
+    disk: disk_cache::DiskCache,
     /// The last rate limit that each host reported.
     allowances: Mutex<HashMap<String, RateLimit>>,
     /// The authorization headers in use, by host and repository.
@@ -111,6 +114,7 @@ impl RegistryClient {
         let insecure = host_schemes::HostSchemes::read(policy.with_tls.clone());
         Self(Arc::new(RegistryClientInner {
             insecure,
+            disk: disk_cache::DiskCache::new(policy.cache.clone()),
             policy,
             credentials,
             http,
@@ -210,6 +214,7 @@ impl RegistryClient {
     /// Writes no files from now on.
     pub(crate) fn write_nothing(&self) {
         self.0.insecure.write_nothing();
+        self.0.disk.write_nothing();
     }
 
     /// Returns whether the name of this reference's host did not resolve here at the last attempt.

@@ -3,6 +3,7 @@
 use oci_distribution::manifest::OciImageManifest;
 
 use super::RegistryClientInner;
+use super::content::ManifestAnswer;
 use super::manifest_parser::Manifest;
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::{LookupError, PackageList};
@@ -21,7 +22,7 @@ impl RegistryClientInner {
             Some(digest) => digest.clone(),
             None => self.learn(image).await?.digest,
         };
-        let top = self.manifest(image, &digest, None).await?;
+        let top = self.manifest(image, &digest, ManifestAnswer::NotAsked).await?;
         let Manifest::Index(index) = &*top else { return Ok(PackageList::Missing) };
         let chosen = index.chosen().map(|entry| &entry.digest);
         let mut attestations = index.entries.iter().filter(|entry| entry.kind == ATTESTATION);

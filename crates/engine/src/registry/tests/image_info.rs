@@ -171,3 +171,46 @@ async fn a_manifest_that_names_another_as_its_configuration_spoils_nothing() {
     let good = registry.look(&image("reg.example/pg:17")).await.unwrap();
     assert_eq!(good.platforms, Some(linux(&["arm64", "amd64"])));
 }
+
+/// Describes the tagged image as a new process with this cache does; also returns the methods of its requests.
+async fn described(store: &Store, cache: &std::path::Path) -> (Result<ImageInfo, LookupError>, String) {
+    let fake = store.clone().fake();
+    let about = fake.caching(cache).image_info(&image("ghcr.io/a/pg:17")).await;
+    (about, fake.came().iter().map(|came| came.method.as_str()).collect::<Vec<_>>().join(" "))
+}
+
+#[tokio::test]
+async fn a_second_process_sends_only_heads_and_notices_what_was_deleted() {
+    let ((mut store, [top, _, amd, _]), cache) = (whole(), tempfile::tempdir().unwrap());
+    let (first, asked) = described(&store, cache.path()).await;
+    assert_eq!((first.is_ok(), asked.as_str()), (true, "HEAD GET GET GET"));
+    assert_eq!(described(&store, cache.path()).await, (first, "HEAD HEAD".to_owned()));
+    store.things.remove(&amd);
+    let gone = LookupError::Other(format!("the registry does not have its manifest {amd}"));
+    assert_eq!(described(&store, cache.path()).await.0, Err(gone));
+    store.things.remove(&top);
+    assert_eq!(described(&store, cache.path()).await.0, Err(LookupError::NotFound));
+}
+
+#[tokio::test]
+async fn cached_files_have_no_values_of_variables_and_damaged_ones_are_replaced() {
+    let ((store, _), cache) = (whole(), tempfile::tempdir().unwrap());
+    let first = described(&store, cache.path()).await;
+    for file in std::fs::read_dir(cache.path()).unwrap().flatten() {
+        let text = std::fs::read_to_string(file.path()).unwrap();
+        assert!(!text.contains("PGPASSWORD=x"), "{text}");
+        std::fs::write(file.path(), text.replace("amd64", "s390x").replace(":400", ":999")).unwrap();
+    }
+    assert_eq!(described(&store, cache.path()).await, first);
+    assert_eq!(described(&store, cache.path()).await.1, "HEAD HEAD");
+}
+
+#[tokio::test]
+async fn lookups_work_without_writing_to_the_cache() {
+    let ((store, _), cache) = (whole(), tempfile::tempdir().unwrap());
+    assert!(described(&store, "/dev/null/cache".as_ref()).await.0.is_ok());
+    let read_only = store.fake().caching(cache.path());
+    read_only.write_nothing();
+    read_only.image_info(&image("ghcr.io/a/pg:17")).await.unwrap();
+    assert_eq!(std::fs::read_dir(cache.path()).unwrap().count(), 0);
+}

@@ -121,15 +121,21 @@ impl Fake {
     /// Returns a client that reaches this registry under every host; hosts in 10.0.0.0/8 and loopback hosts are insecure and
     /// have no TLS.
     pub fn registry(&self, credentials: CredentialStore) -> RegistryClient {
-        self.client(credentials, None)
+        self.client(credentials, ConnectionPolicy::default())
     }
 
     /// Returns a client that remembers in a file which hosts have TLS.
     pub fn remembering(&self, with_tls: Option<PathBuf>) -> RegistryClient {
-        self.client(CredentialStore::default(), with_tls)
+        self.client(CredentialStore::default(), ConnectionPolicy { with_tls, ..ConnectionPolicy::default() })
     }
 
-    fn client(&self, credentials: CredentialStore, with_tls: Option<PathBuf>) -> RegistryClient {
+    /// Returns a client that keeps manifests and configurations in a folder.
+    pub fn caching(&self, folder: &std::path::Path) -> RegistryClient {
+        let cache = Some(folder.to_owned());
+        self.client(CredentialStore::default(), ConnectionPolicy { cache, ..ConnectionPolicy::default() })
+    }
+
+    fn client(&self, credentials: CredentialStore, policy: ConnectionPolicy) -> RegistryClient {
         let fake = self.clone();
         let memory: RegistryMemoryOpener = Arc::new(move |uri| {
             if uri.host() == Some("nowhere.example") {
@@ -145,7 +151,7 @@ impl Fake {
             Ok(ours)
         });
         let insecure = ["10.0.0.0/8", "127.0.0.0/8"].map(str::to_owned).to_vec();
-        let policy = ConnectionPolicy { insecure, with_tls, ..ConnectionPolicy::default() };
+        let policy = ConnectionPolicy { insecure, ..policy };
         RegistryClient::over(RegistryTransport::Memory(memory), policy, credentials)
     }
 

@@ -1,0 +1,143 @@
+//! The manifests and configurations of images on this machine's disk. They are addressed by content and never change, and
+//! Docker Hub counts each GET of a manifest as a pull (docs.docker.com, "Docker Hub pull usage and limits").
+//!
+//! The cache says what an object is, never that a registry still has it. A file that cannot be used counts as absent.
+
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use sha2::{Digest as _, Sha256};
+
+use crate::private_files::{new_private_file, private_folder, read_own_text};
+use pinnace_core::image::{Digest, ImageRef};
+use pinnace_core::swarm::hex;
+
+/// The size of all files above which the oldest are removed, in bytes.
+const MOST: u64 = 32 << 20;
+/// The size of the largest object that is stored, in bytes.
+const LARGEST: u64 = 1 << 20;
+/// The unit in which a file takes room, in bytes.
+const BLOCK: u64 = 4096;
+/// The longest wait for the disk. After one that long the cache is not used any more: a home folder can be on a server that
+/// is part of the incident.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// A folder with a file for each object of each repository: a checksum, a line feed, and the object's text.
+#[derive(Debug, Default)]
+pub(super) struct DiskCache {
+    /// `None` if nothing is stored.
+    folder: Option<PathBuf>,
+    is_read_only: AtomicBool,
+    is_slow: AtomicBool,
+    /// The number of bytes that may be written before the folder is pruned again.
+    room: AtomicU64,
+}
+
+impl DiskCache {
+    pub(super) fn new(folder: Option<PathBuf>) -> Self {
+        Self { folder, ..Self::default() }
+    }
+
+    /// Writes no files from now on.
+    pub(super) fn write_nothing(&self) {
+        self.is_read_only.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the text that is stored for an object of an image's repository, if it is undamaged.
+    pub(super) async fn get(&self, image: &ImageRef, digest: &Digest) -> Option<String> {
+        let name = file_name(image, digest);
+        let path = self.folder.as_ref()?.join(&name);
+        let stored = self.on_disk(move || read_own_text(&path, LARGEST + BLOCK)).await?.ok()?;
+        let (sum, text) = stored.split_once('\n')?;
+        (sum == checksum(&name, text)).then(|| text.to_owned())
+    }
+
+    /// Stores the text for an object of an image's repository.
+    pub(super) async fn put(&self, image: &ImageRef, digest: &Digest, text: &str) {
+        let is_wanted = !self.is_read_only.load(Ordering::Relaxed) && text.len() as u64 <= LARGEST;
+        let Some(folder) = self.folder.clone().filter(|_| is_wanted) else { return };
+        let name = file_name(image, digest);
+        let stored = format!("{}\n{text}", checksum(&name, text));
+        let size = (stored.len() as u64).next_multiple_of(BLOCK);
+        let left = |room: u64| Some(room.checked_sub(size).unwrap_or(MOST / 8 - size));
+        let is_full = self.room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, left).is_ok_and(|room| room < size);
+        let write = move || {
+            private_folder(&folder)?;
+            if is_full {
+                prune(&folder, MOST - MOST / 8)?;
+            }
+            let path = folder.join(name);
+            // It may be there, damaged. A reader in between finds none, or a wrong checksum.
+            let _ = std::fs::remove_file(&path);
+            new_private_file(&path)?.write_all(stored.as_bytes())
+        };
+        if let Some(Err(error)) = self.on_disk(write).await {
+            tracing::debug!(%error, "an image's metadata was not cached");
+        }
+    }
+
+    async fn on_disk<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        if self.is_slow.load(Ordering::Relaxed) {
+            return None;
+        }
+        let done = tokio::time::timeout(PATIENCE, tokio::task::spawn_blocking(work)).await;
+        self.is_slow.fetch_or(done.is_err(), Ordering::Relaxed);
+        done.ok()?.ok()
+    }
+}
+
+/// Returns the name of an object's file. Another release may read other things from a configuration, so it has its own files.
+fn file_name(image: &ImageRef, digest: &Digest) -> String {
+    hex(&Sha256::digest(format!("{} {}/{}@{digest}", env!("CARGO_PKG_VERSION"), image.host, image.path)))
+}
+
+fn checksum(name: &str, text: &str) -> String {
+    hex(&Sha256::new().chain_update(name).chain_update(text).finalize())
+}
+
+/// Removes the oldest files of the cache until the others take at most this many bytes.
+fn prune(folder: &Path, most: u64) -> io::Result<()> {
+    let is_ours = |name: &str| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let entries = std::fs::read_dir(folder)?.flatten().filter(|entry| entry.file_name().to_str().is_some_and(is_ours));
+    let described = |entry: std::fs::DirEntry| {
+        let file = entry.metadata().ok()?;
+        Some((file.modified().ok()?, file.len().max(1).next_multiple_of(BLOCK), entry.path()))
+    };
+    let mut files: std::collections::BinaryHeap<_> = entries.filter_map(described).collect();
+    let mut all = 0;
+    while let Some((_, size, path)) = files.pop() {
+        all += size;
+        if all > most {
+            // Another process may have been faster.
+            let _ = std::fs::remove_file(path);
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn the_oldest_files_make_room_and_other_files_stay() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |at: u64| folder.path().join(if at == 0 { "notes".to_owned() } else { format!("{at:064}") });
+        for at in 0..=40 {
+            let file = std::fs::File::create(path(at)).unwrap();
+            file.set_len(LARGEST).unwrap();
+            file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(at)).unwrap();
+        }
+        let cache = DiskCache::new(Some(folder.path().to_owned()));
+        let image = ImageRef::parse("r.example/app").unwrap();
+        let digest = Digest::parse(&format!("sha256:{:064}", 1)).unwrap();
+        cache.put(&image, &digest, "{}").await;
+        assert_eq!(cache.get(&image, &digest).await.as_deref(), Some("{}"));
+        let removed: Vec<u64> = (0..=40).filter(|at| !path(*at).exists()).collect();
+        assert_eq!(removed, (1..=12).collect::<Vec<_>>());
+    }
+}
