@@ -1,5 +1,5 @@
 //! The build script of pinnace. It sets `PINNACE_VERSION`: the package's version, and the commit with its date as far as
-//! they are known, as in `0.1.0 (abc1234 2026-12-23)`.
+//! they are known, as in `0.1.0 (abc1234 2026-12-23)`. It also links `static_glibc.c` where that is needed.
 #![expect(clippy::print_stdout, reason = "Cargo reads what a build script prints")]
 
 use std::path::{Path, PathBuf};
@@ -13,6 +13,13 @@ fn main() {
     let commit = from_git().or_else(from_archive).map(|commit| format!(" ({commit})"));
     println!("cargo::rerun-if-changed={ARCHIVE}");
     println!("cargo::rustc-env=PINNACE_VERSION={version}{}", commit.unwrap_or_default());
+    let has = |name, word| std::env::var(name).is_ok_and(|words| words.split(',').any(|one| one == word));
+    if has("CARGO_CFG_TARGET_ENV", "gnu") && has("CARGO_CFG_TARGET_FEATURE", "crt-static") {
+        let root = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default();
+        println!("cargo::rerun-if-changed=dist/static_glibc.c");
+        // The linker is run by the C compiler.
+        println!("cargo::rustc-link-arg-bins={root}/dist/static_glibc.c");
+    }
 }
 
 /// Describes the commit that is checked out, and says whether the sources differ from it.

@@ -15,13 +15,12 @@ use hyper_util::client::legacy::connect::{Connected, Connection as Pooled};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::{TcpStream, UnixStream, lookup_host};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsConnector;
 use tower_service::Service;
 
 use super::error::ConnectError;
-use super::name_lookup::lookup_host;
 use super::ssh::SshHost;
 use super::tls_setup::TlsConfigProvider;
 
@@ -112,8 +111,8 @@ impl<'a> ConnectTarget<'a> {
         let (host, address) = (|| self.host.to_owned(), || self.authority.to_owned());
         let until = limit.map(|limit| Instant::now() + limit);
         let after = limit.unwrap_or_default();
-        let addresses: Vec<_> = match within(until, lookup_host(self.host, self.port)).await {
-            Some(Ok(found)) => found,
+        let addresses: Vec<_> = match within(until, lookup_host((self.host, self.port))).await {
+            Some(Ok(found)) => found.collect(),
             Some(Err(source)) => return Err(ConnectError::Name { host: host(), source }),
             None => return Err(ConnectError::SlowName { host: host(), after }),
         };

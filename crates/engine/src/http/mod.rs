@@ -4,7 +4,6 @@
 
 mod connector;
 mod error;
-mod name_lookup;
 mod pool;
 mod request_log;
 mod ssh;
