@@ -12,6 +12,7 @@ use super::Exit;
 use super::args::{Args, CompletionShell};
 use super::image_completion;
 use super::session::{Failure, usage};
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::docker::{Docker, EndpointInputs};
 
@@ -122,7 +123,7 @@ async fn groups_and_services(docker: Docker) -> Option<Vec<(String, String)>> {
         let group = GroupKey::of(service);
         (group.name.clone(), group.kind.as_str().to_owned())
     }));
-    names.sort();
+    names.shared_sort();
     names.dedup_by(|one, other| one.0 == other.0);
     Some(names)
 }

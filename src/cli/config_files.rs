@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::args::CommonArgs;
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_engine::private_files::read_text;
 use pinnace_tui::config::{Config, ConfigTexts, ConfigWarning, SourceText, load};
 
@@ -38,7 +39,7 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
         let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
         let is_toml = |path: &PathBuf| path.extension().is_some_and(|end| end == "toml") && path.is_file();
         let mut files: Vec<PathBuf> = files.filter(is_toml).collect();
-        files.sort();
+        files.shared_sort();
         files.truncate(MOST);
         files.iter().filter_map(|path| text(path, &mut unread)).collect()
     };

@@ -13,6 +13,7 @@ use pinnace_core::logs::{LogEntry, LogNews, LogOrigin, ReorderBuffer, find, pars
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector::{self, NameMatchError};
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::wire::v1::LogLineOutput;
 use pinnace_core::world::World;
@@ -184,7 +185,7 @@ fn sort(lines: &mut [LogEntry]) {
         line.at = line.at.or(before);
         before = line.at;
     }
-    lines.sort_by_key(|line| line.at);
+    lines.shared_sort_by_key(|line| line.at);
 }
 
 fn output(line: &LogEntry, late: bool) -> LogLineOutput {

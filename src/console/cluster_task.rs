@@ -10,6 +10,7 @@ use tokio::sync::{Notify, watch};
 use super::event_loop::MsgSender;
 use super::external_deploys::tell_earlier_events;
 use super::start::ConsoleCluster;
+use futures_util::FutureExt as _;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::observe::{OperatorAttention, observe};
@@ -61,13 +62,16 @@ impl ClusterTask {
             opened.notify_one();
         }
         let (signal, watched, known) = (Arc::clone(&opened), remote.clone(), swarm.clone());
-        handle.spawn(async move {
-            signal.notified().await;
-            tokio::join!(
-                observe(watched.clone(), attended, tell),
-                tell_earlier_events(watched, known, cluster, earlier)
-            );
-        });
+        handle.spawn(
+            async move {
+                signal.notified().await;
+                tokio::join!(
+                    observe(watched.clone(), attended, tell),
+                    tell_earlier_events(watched, known, cluster, earlier)
+                );
+            }
+            .boxed(),
+        );
         Self { name: parts.name, cluster: remote, attention, silent, swarm, opened }
     }
 

@@ -21,6 +21,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::image::ImageRef;
 use pinnace_core::plan::{ChangeRecord, Plan};
 use pinnace_core::registry::{FactQuery, ImageFilesState, ImageInfo};
+use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
 use pinnace_engine::docker::Docker;
@@ -76,9 +77,9 @@ impl EffectRunner {
         let clusters = ClusterId::numbered(clusters).map(|(cluster, parts)| {
             (cluster, Arc::new(ClusterTask::start(&handle, &inbox, cluster, parts, state.clone())))
         });
-        let clusters = clusters.collect();
+        let clusters = clusters.collect_map();
         let (keeping, queue) = mpsc::unbounded_channel();
-        let keeper = handle.spawn(keep_drafts(queue, inbox.clone()));
+        let keeper = handle.spawn(keep_drafts(queue, inbox.clone()).boxed());
         Self {
             handle,
             inbox,

@@ -9,6 +9,7 @@ use rustix::process::{Signal, getpgid, getpgrp, getsid};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 
+use futures_util::FutureExt as _;
 use pinnace_core::finding::Severity;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
@@ -242,13 +243,16 @@ pub(super) fn has_shell() -> bool {
 pub fn watch_size(handle: &Handle, inbox: MsgSender) -> io::Result<()> {
     let _entered = handle.enter();
     let mut changes = signal(SignalKind::window_change())?;
-    handle.spawn(async move {
-        while changes.recv().await.is_some() {
-            if size().is_ok_and(|size| !inbox.send(Msg::Resize(size))) {
-                return;
+    handle.spawn(
+        async move {
+            while changes.recv().await.is_some() {
+                if size().is_ok_and(|size| !inbox.send(Msg::Resize(size))) {
+                    return;
+                }
             }
         }
-    });
+        .boxed(),
+    );
     Ok(())
 }
 
@@ -262,13 +266,16 @@ pub fn watch_signals(handle: &Handle, inbox: &MsgSender) -> io::Result<()> {
     for (kind, msg) in all.chain([(stop, Msg::Suspend), (go_on, Msg::Continued)]) {
         let mut signals = signal(kind)?;
         let inbox = inbox.clone();
-        handle.spawn(async move {
-            while signals.recv().await.is_some() {
-                if !inbox.send_signal(msg.clone()) {
-                    return;
+        handle.spawn(
+            async move {
+                while signals.recv().await.is_some() {
+                    if !inbox.send_signal(msg.clone()) {
+                        return;
+                    }
                 }
             }
-        });
+            .boxed(),
+        );
     }
     Ok(())
 }

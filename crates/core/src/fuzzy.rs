@@ -1,5 +1,6 @@
 //! Fuzzy search: scores texts against typed letters that have to occur in the same order.
 
+use crate::shared_code::SharedSort as _;
 use nucleo_matcher::pattern::{AtomKind, CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
 
@@ -45,7 +46,7 @@ impl Fuzzy {
         if self.pattern.indices(haystack, &mut self.matcher, &mut found).is_none() {
             return Vec::new();
         }
-        found.sort_unstable();
+        found.shared_sort();
         found.dedup();
         found.into_iter().filter_map(|at| usize::try_from(at).ok()).collect()
     }

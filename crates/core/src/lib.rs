@@ -27,6 +27,7 @@ pub mod registry;
 pub mod sample;
 pub mod sanitize;
 pub mod selector;
+pub mod shared_code;
 pub mod size;
 pub mod swarm;
 mod tag_scheme;

@@ -23,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task, TaskState};
 use super::time::Time;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
@@ -255,7 +256,7 @@ impl World {
             }
         }
         for ids in self.groups.values_mut() {
-            ids.sort_by_cached_key(|id| {
+            ids.shared_sort_by_cached_key(|id| {
                 self.services.get(id).map(|service| (member_of(service), service.name.clone()))
             });
         }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::clock;
 use super::private_files::{plain, private_folder, read_bytes, replace, safe_name};
+use crate::blocking::run_blocking;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 
@@ -75,7 +76,7 @@ impl PinDraftStore {
 }
 
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Err(io::Error::other("pinnace is shutting down")))
+    run_blocking(work).await.unwrap_or_else(|_| Err(io::Error::other("pinnace is shutting down")))
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use super::unit_observation::EditedFieldsState;
 use crate::journal::Direction;
 use crate::name_list::join_names;
 use crate::plan::{NodeAction, TaskFate, TaskForecast, Unit, plural};
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
 use crate::time::age;
 
@@ -63,7 +64,7 @@ pub fn assess_node(look: &NodeObservation<'_>) -> UnitVerdict {
                 let (count, all) = (missing.len(), look.expected().count());
                 let mut others: Vec<&str> = missing.iter().map(|(other, _)| other.service.as_str()).collect();
                 others.retain(|other| *other != forecast.service);
-                others.sort_unstable();
+                others.shared_sort();
                 others.dedup();
                 let others = match others.as_slice() {
                     [] => String::new(),
@@ -166,7 +167,7 @@ impl<'a> NodeObservation<'a> {
     /// Returns the ids of the services of which tasks do not run elsewhere yet.
     pub fn missing_services(&self) -> Vec<String> {
         let mut ids: Vec<String> = self.missing().iter().map(|(forecast, _)| forecast.service_id.clone()).collect();
-        ids.sort();
+        ids.shared_sort();
         ids.dedup();
         ids
     }
@@ -193,7 +194,7 @@ impl<'a> NodeObservation<'a> {
     /// Names the services of some tasks, each once.
     fn named(&self, tasks: &[&Task]) -> String {
         let mut names: Vec<&str> = tasks.iter().map(|task| self.service_name(task)).collect();
-        names.sort_unstable();
+        names.shared_sort();
         names.dedup();
         join_names(&names, NAMED)
     }

@@ -8,6 +8,7 @@ use super::room::{listed, remedy};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::short;
 use crate::sanitize::clean;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskState,
     UpdateState, admits, database_storage, is_postgres,
@@ -180,7 +181,7 @@ pub(crate) fn place<'a>(
     let names = NodeNames::new(world.nodes.values());
     let mut open: Vec<String> =
         nodes.iter().copied().filter(|node| fits(loads, node)).map(|node| names.of(node)).collect();
-    open.sort_unstable();
+    open.shared_sort();
     let wanted = added.min(PLACED);
     for placed in 0..wanted {
         // The engine spreads the tasks of a service.

@@ -39,6 +39,7 @@ pub use read::{ContractError, read};
 use std::collections::BTreeMap;
 
 use super::image::Platform;
+use crate::shared_code::SharedSort as _;
 
 /// The built-in contracts, as name and TOML text.
 const BUILT_IN: [(&str, &str); 2] =
@@ -166,7 +167,7 @@ impl Contracts {
     pub fn names(&self) -> Vec<String> {
         let mut names: Vec<String> = BUILT_IN.iter().map(|(name, _)| (*name).to_owned()).collect();
         names.extend(self.own.keys().cloned());
-        names.sort();
+        names.shared_sort();
         names.dedup();
         names
     }

@@ -10,6 +10,7 @@ use toml::de::{DeTable, DeValue};
 use super::{CommandRule, Contract, Glob, MetadataRule, UserRule};
 use crate::image::Platform;
 use crate::sanitize::clean;
+use crate::shared_code::SharedSort as _;
 use crate::size;
 
 const KEYS: &str = "use `description`, `tag`, `immutable`, `platforms`, `size`, `command`, `user`, `base`, `[labels]`, `[annotations]` or `[files]`";
@@ -50,7 +51,7 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
         reader.take(&mut contract, key.get_ref(), key.span(), value);
     }
     let mut mistakes = reader.mistakes;
-    mistakes.sort_by_key(|mistake| (mistake.line, mistake.column));
+    mistakes.shared_sort_by_key(|mistake| (mistake.line, mistake.column));
     if mistakes.is_empty() { Ok(contract) } else { Err(mistakes) }
 }
 

@@ -4,6 +4,7 @@ mod code;
 
 pub use code::Code;
 
+use crate::shared_code::SharedSort as _;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -107,7 +108,7 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
         }
     }
     let mut all: Vec<Finding> = all.into_iter().map(|one| one.finding).collect();
-    all.sort_by(|a, b| (a.severity, &a.code, &a.subject).cmp(&(b.severity, &b.code, &b.subject)));
+    all.shared_sort_by(|a, b| (a.severity, &a.code, &a.subject).cmp(&(b.severity, &b.code, &b.subject)));
     all
 }
 

@@ -17,6 +17,7 @@ use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, UnitState};
 use crate::registry::FactQuery;
 use crate::registry::Facts;
 use crate::registry::tags;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::GroupKey;
 use crate::swarm::with_image;
 use crate::swarm::{EditableFields, Service, Task, TaskState};
@@ -101,7 +102,7 @@ pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
 pub fn known(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<RollbackCandidate> {
     let judged = |trace: RunEvidence| trace.judged(world, group, service);
     let mut all: Vec<RollbackCandidate> = traces(world, group, service, now).into_iter().map(judged).collect();
-    all.sort_by_key(|one| (!one.is_now, one.fared.rank(), std::cmp::Reverse(one.last)));
+    all.shared_sort_by_key(|one| (!one.is_now, one.fared.rank(), std::cmp::Reverse(one.last)));
     all
 }
 
@@ -115,7 +116,7 @@ pub fn had_others(world: &World, group: &GroupKey, service: &Service, now: Time)
 pub(super) fn replaced_targets(world: &World, group: &GroupKey, service: &Service) -> Vec<RollbackTarget> {
     let mut traces = traces(world, group, service, world.heard.unwrap_or_default());
     traces.retain(|trace| !same(&trace.places.image, service.image()));
-    traces.sort_by_key(|trace| std::cmp::Reverse(trace.until));
+    traces.shared_sort_by_key(|trace| std::cmp::Reverse(trace.until));
     let target = |trace: RunEvidence| RollbackTarget {
         places: trace.places,
         source: trace.source,
@@ -209,7 +210,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     // To roll back, an older version is more likely meant than a newer one.
     let present = ImageRef::parse(service.image()).ok().and_then(|image| image.tag).unwrap_or_default();
     let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
-    rows.sort_by_key(|row| is_newer(&row.places.image, &present));
+    rows.shared_sort_by_key(|row| is_newer(&row.places.image, &present));
     rows
 }
 

@@ -9,6 +9,7 @@ use crate::image::digest_of;
 use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, UnitState};
 use crate::plan::{ChangeRecord, Plan, PlanKind, UnknownKeys};
 use crate::registry::FactQuery;
+use crate::shared_code::CollectMap as _;
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
 use crate::world::World;
@@ -49,7 +50,12 @@ pub fn record(id: &str, group: &GroupKey, world: &World, sightings: &[ExternalDe
         extra: UnknownKeys::new(),
     };
     let by = first.map(|one| Value::from(one.by.as_str())).unwrap_or_default();
-    ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
+    ChangeRecord {
+        v: FIRST_VERSION,
+        change: id.to_owned(),
+        plan,
+        extra: [("by".to_owned(), by)].into_iter().collect_map(),
+    }
 }
 
 /// Returns whether a service has run without trouble for the settle time; a task that has just started may still fail.
@@ -120,7 +126,7 @@ fn known(history: &GroupHistory) -> BTreeMap<&str, &str> {
             known.insert(&seen.service_id, (seen.at, &seen.places.image));
         }
     }
-    known.into_iter().map(|(service, (_, image))| (service, image)).collect()
+    known.into_iter().map(|(service, (_, image))| (service, image)).collect_map()
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::journal::{
 };
 use crate::plan::{ChangeRecord, SpecEdit};
 use crate::registry::FactQuery;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeState, Service, member_of};
 use crate::time::Time;
 use crate::world::{FormerService, NodeEdit, Removal, World};
@@ -49,7 +50,7 @@ pub fn search_events(world: &World, known: &[ExternalEvent], now: Time) -> Event
         }
     }
     found.extend(world.former_services().iter().flat_map(|former| of_former(world, &known, former)));
-    found.sort_by_key(|event| event.at);
+    found.shared_sort_by_key(|event| event.at);
     found.retain(|event| !known.has(event));
     EventSearch { events: found, queries }
 }

@@ -12,6 +12,7 @@ use crate::check::is_answered;
 use crate::history::{deploy_origin, known};
 use crate::image::ImageRef;
 use crate::registry::{Fact, FactQuery, Facts};
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
@@ -164,10 +165,10 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
             }
         }
     }
-    result.found.sort_by(|one, other| {
+    result.found.shared_sort_by(|one, other| {
         (one.state, &one.group, &one.service, other.since).cmp(&(other.state, &other.group, &other.service, one.since))
     });
-    result.undecided.sort();
+    result.undecided.shared_sort();
     result.wants.retain(|want| !is_answered(want, facts));
     result
 }

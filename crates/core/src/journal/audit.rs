@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::slot::number_mistake;
 use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT, VERSION};
 use crate::plan::{ChangeRecord, PlanKind};
+use crate::shared_code::SharedSort as _;
 use crate::swarm::GroupKey;
 use crate::time::Time;
 
@@ -203,7 +204,7 @@ pub fn audit(
     let audit = Audit::of(stored, place, known);
     let mut found: Vec<FaultyEntry> = stored.iter().filter_map(|one| audit.fault(one)).collect();
     found.extend(audit.slots.values().flat_map(BTreeMap::values).filter_map(|(_, slot)| audit.without_record(slot)));
-    found.sort_by(|one, other| one.config.cmp(&other.config));
+    found.shared_sort_by(|one, other| one.config.cmp(&other.config));
     found
 }
 

@@ -7,6 +7,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::{PinDoc, PinError, PinScope};
 use crate::finding::Code;
+use crate::shared_code::SharedSort as _;
 
 /// The hint for an unknown key at the top of a document.
 const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating`, `base`, `contract`, `[node.NAME]` or `[service.NAME]`";
@@ -44,7 +45,7 @@ pub fn read(text: &str) -> PinDoc {
             }
         }
     }
-    doc.slips.sort_by_key(|slip| slip.at.start);
+    doc.slips.shared_sort_by_key(|slip| slip.at.start);
     doc
 }
 

@@ -13,6 +13,7 @@ mod tests;
 use std::cmp::Reverse;
 
 use crate::plan::plural;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState};
 use crate::world::World;
 
@@ -127,7 +128,7 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let names = NodeNames::new(world.nodes.values());
     let mut judged: Vec<_> =
         world.nodes.values().map(|node| input.judge(node, names.of(node), &waiting, is_certain)).collect();
-    judged.sort_by_cached_key(|judged| input.distance(judged));
+    judged.shared_sort_by_cached_key(|judged| input.distance(judged));
     let conditions = conditions::of(service, &judged);
     let pending = PlacementInput::reasons(&waiting, &judged);
     let remedies = if pending.is_empty() { Vec::new() } else { remedies::find(&input, &judged) };
@@ -208,7 +209,7 @@ impl PlacementInput<'_> {
                 None => reasons.push(PendingReason { tasks: 1, engine: task.error.clone(), computed }),
             }
         }
-        reasons.sort_by_key(|reason| Reverse(reason.tasks));
+        reasons.shared_sort_by_key(|reason| Reverse(reason.tasks));
         reasons
     }
 

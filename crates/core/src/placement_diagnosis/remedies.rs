@@ -8,6 +8,7 @@ use crate::image::short;
 use crate::registry::Facts;
 use crate::sanitize::clean;
 use crate::sanitize::quoted;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, impossible, member_of,
 };
@@ -141,7 +142,7 @@ impl<'a> RemedySearch<'a> {
     fn other_image(&self) -> Option<PlacementRemedy> {
         let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Platform).collect();
         let mut platforms: Vec<String> = nodes.iter().map(|judged| judged.node.platform.to_string()).collect();
-        platforms.sort();
+        platforms.shared_sort();
         platforms.dedup();
         let names = names(nodes.into_iter())?;
         let service = self.service();

@@ -7,6 +7,7 @@ use super::unit_planning::matches_target;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
 use crate::plan::{CredentialOrigin, PlanKind, Unit};
+use crate::shared_code::SharedSort as _;
 use crate::size::size;
 use crate::swarm::member_of;
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState};
@@ -39,7 +40,7 @@ impl Planner<'_> {
         let hosts = |tasks: &[&Task]| {
             let nodes = tasks.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
             let mut names: Vec<&str> = nodes.map(|node| node.hostname.as_str()).collect();
-            names.sort_unstable();
+            names.shared_sort();
             names.dedup();
             match names.len() {
                 0 => String::new(),

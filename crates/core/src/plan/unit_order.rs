@@ -3,6 +3,7 @@
 use super::Unit;
 use super::planner::Planner;
 use crate::finding::{Code, Finding, Severity};
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKind, ROLE, Service};
 
 impl Planner<'_> {
@@ -11,14 +12,15 @@ impl Planner<'_> {
     pub(super) fn order(&mut self) {
         if self.group.kind == GroupKind::Database {
             let world = self.world;
-            self.units.sort_by_cached_key(|unit| {
+            self.units.shared_sort_by_cached_key(|unit| {
                 let rank = world.services.get(&unit.service_id).map_or(InstanceRole::Unknown, InstanceRole::of);
                 (unit.member.clone(), rank, unit.node.clone(), unit.service.clone())
             });
         }
         let order = &self.manner.order;
         if !order.is_empty() {
-            self.units.sort_by_key(|unit| order.iter().position(|id| *id == unit.service_id).unwrap_or(order.len()));
+            self.units
+                .shared_sort_by_key(|unit| order.iter().position(|id| *id == unit.service_id).unwrap_or(order.len()));
         }
     }
 }

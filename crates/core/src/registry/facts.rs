@@ -8,6 +8,7 @@ use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, Ra
 use crate::contract::{Contract, Contracts};
 use crate::image::{Digest, ImageRef, digest_of};
 use crate::registry::VersionManifest;
+use crate::shared_code::CollectMap as _;
 use crate::time::Time;
 
 /// The delay before a failed query about the swarm is sent again.
@@ -140,7 +141,7 @@ impl Facts {
     pub fn with_bases(self, bases: &BTreeMap<String, String>) -> Self {
         let canonical = |name: &String| ImageRef::parse(name).map(|image| image.canonical_repository()).ok();
         let bases = bases.iter().filter_map(|(name, base)| Some((canonical(name)?, base.clone())));
-        Self { bases: Arc::new(bases.collect()), ..self }
+        Self { bases: Arc::new(bases.collect_map()), ..self }
     }
 
     /// Returns the configured base image for the repository of an image.

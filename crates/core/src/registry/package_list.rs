@@ -3,6 +3,7 @@
 use serde::Deserialize;
 
 use crate::sanitize::clean;
+use crate::shared_code::SharedSort as _;
 
 /// The list of the packages that an image contains.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +50,7 @@ impl PackageList {
         let read: SpdxStatement = serde_json::from_slice(statement)?;
         let package = |one: SpdxPackage| Package { name: clean(&one.name), version: clean(&one.version) };
         let mut packages: Vec<Package> = read.predicate.packages.into_iter().map(package).collect();
-        packages.sort();
+        packages.shared_sort();
         packages.dedup();
         Ok(Self::Listed(packages))
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Service, ServiceMode, Task};
+use crate::shared_code::SharedSort as _;
 
 /// The key of a series of tasks: a slot number, or a node id for global services.
 pub(crate) type TaskSlotKey<'a> = (Option<u64>, Option<&'a str>);
@@ -26,7 +27,7 @@ pub(crate) fn tasks_by_slot<'t>(service: &Service, tasks: &'t [Task]) -> Vec<Vec
     }
     let mut slots: Vec<_> = slots.into_values().collect();
     for tasks in &mut slots {
-        tasks.sort_by_key(|task| std::cmp::Reverse(task.created));
+        tasks.shared_sort_by_key(|task| std::cmp::Reverse(task.created));
     }
     slots
 }

@@ -21,6 +21,7 @@ use serde_json::value::RawValue;
 use super::spec_fields;
 use pinnace_core::image::Platform;
 use pinnace_core::sanitize::clean;
+use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::{
     Availability, FailureAction, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role, Service,
     ServiceMode, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
@@ -68,7 +69,7 @@ fn list<'a>(value: &'a Value, path: &str) -> &'a [Value] {
 /// Reads the labels at a path, cleaned.
 fn labels(value: &Value, path: &str) -> BTreeMap<String, String> {
     let pairs = member(value, path).and_then(Value::as_object).into_iter().flatten();
-    pairs.filter_map(|(key, value)| Some((clean(key), clean(value.as_str()?)))).collect()
+    pairs.filter_map(|(key, value)| Some((clean(key), clean(value.as_str()?)))).collect_map()
 }
 
 fn word<T: From<String>>(value: &Value, path: &str, default: &str) -> T {

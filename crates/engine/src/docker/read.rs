@@ -11,6 +11,7 @@ use super::client::{Docker, encoded, filters};
 use super::error::DockerError;
 use super::json_decoder::{self, TaskDecoder};
 use pinnace_core::sanitize::clean;
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Node, Service, Task};
 use pinnace_core::time::Time;
 use pinnace_core::world::EngineInfo;
@@ -212,7 +213,7 @@ fn newest_of_slots(entries: Vec<&RawValue>) -> Vec<&RawValue> {
     }
     for tasks in slots.values_mut().filter(|tasks| tasks.len() > KEPT) {
         // With start-first, the old task still runs while its successors fail.
-        tasks.sort_by_key(|(is_wanted, created, _)| Reverse((*is_wanted, *created)));
+        tasks.shared_sort_by_key(|(is_wanted, created, _)| Reverse((*is_wanted, *created)));
         tasks.truncate(KEPT);
     }
     let kept: Vec<_> = slots.into_values().flatten().map(|(.., raw)| raw).collect();

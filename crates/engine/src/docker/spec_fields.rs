@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 use pinnace_core::journal::sorted_hash;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{
     EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, UntouchedHash,
 };
@@ -126,7 +127,7 @@ const NAMED: [(&str, &str); 6] = [
 pub(super) fn differences(spec: &Value, previous: &Value) -> Vec<SpecDifference> {
     let mut found = Vec::new();
     compare(Some(spec), Some(previous), "", &mut found);
-    found.sort_by(|one: &SpecDifference, other| one.path.cmp(&other.path));
+    found.shared_sort_by(|one: &SpecDifference, other| one.path.cmp(&other.path));
     found
 }
 
@@ -189,7 +190,7 @@ fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<
     let changed =
         after.iter().filter(|one| differs(one, &before)).chain(before.iter().filter(|one| differs(one, &after)));
     let mut names: Vec<String> = changed.map(|((name, _), _)| clean(name)).collect();
-    names.sort();
+    names.shared_sort();
     names.dedup();
     Some(SpecDifference { names, ..SpecDifference::of(path) })
 }

@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::clock::Clock;
 use crate::docker::DockerError;
 use crate::journal::Journal;
+use futures_util::FutureExt as _;
 use pinnace_core::journal::{ChangeSlot, SlotContent};
 
 /// The interval between heartbeats.
@@ -71,7 +72,7 @@ impl SlotWriter {
         let (show, shown) = watch::channel(LeaseStatus { sent, lost: None, hangs_since: None });
         let keeper =
             Self { jobs, clock: journal.clock(), shown, journal: journal.clone(), config: slot.config.clone() };
-        tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox));
+        tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox).boxed());
         keeper
     }
 

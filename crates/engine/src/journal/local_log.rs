@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest as _, Sha256};
 
+use crate::blocking::run_blocking;
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
 use pinnace_core::journal::local_log::LocalEvent;
 use pinnace_core::size::size;
@@ -253,7 +254,7 @@ impl LocalLog {
 pub(super) async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, LocalLogError> + Send + 'static,
 ) -> Result<T, LocalLogError> {
-    tokio::task::spawn_blocking(work).await.unwrap_or(Err(LocalLogError::Ending))
+    run_blocking(work).await.unwrap_or(Err(LocalLogError::Ending))
 }
 
 /// Returns where the last line begins, reading from the end: behind the last line feed.

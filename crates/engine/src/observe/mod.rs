@@ -21,6 +21,7 @@ use crate::journal::{Journal, is_given_up};
 use pinnace_core::journal::local_log;
 use pinnace_core::journal::{ChangeSlot, SlotContent};
 use pinnace_core::sanitize::clean;
+use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::{Service, Task, TaskState};
 use pinnace_core::world::{ApiList, ConnectionState, JournalReadError, Observation, World};
@@ -212,7 +213,7 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
         why: clean(&labels.why),
         sum: clean(&labels.sum),
         home: clean(&labels.home),
-        extra: labels.extra.into_iter().map(clean_all).collect(),
+        extra: labels.extra.into_iter().map(clean_all).collect_map(),
         ..labels
     };
     ChangeSlot { change: clean(&slot.change), labels, ..slot }

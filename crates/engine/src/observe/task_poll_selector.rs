@@ -5,6 +5,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use crate::docker::KnownServices;
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
 use pinnace_core::time::Time;
 
@@ -254,7 +255,7 @@ impl TaskPollSelector {
 
 fn look(tasks: &[&Task]) -> u64 {
     let mut tasks: Vec<_> = tasks.iter().map(|task| (&task.id, &task.state, &task.error)).collect();
-    tasks.sort();
+    tasks.shared_sort();
     let mut hasher = DefaultHasher::new();
     tasks.hash(&mut hasher);
     hasher.finish()

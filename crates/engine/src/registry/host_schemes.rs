@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use super::connection_policy::is_loopback;
 use super::error::refusal;
 use super::{RegistryClientInner, lock};
+use crate::blocking::run_blocking;
 use crate::private_files::{private_folder, replace};
 use pinnace_core::registry::LookupError;
 
@@ -76,7 +77,7 @@ impl HostSchemes {
             replace(&file, &hosts.iter().flat_map(|host| [host.as_str(), "\n"]).collect::<String>())
         };
         // Without the file, the host is remembered for the life of this process.
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(write).await {
+        if let Ok(Err(error)) = run_blocking(write).await {
             tracing::warn!(%error, "the registries with HTTPS could not be stored");
         }
     }

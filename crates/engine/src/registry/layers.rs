@@ -11,6 +11,7 @@ use super::decompress::{HashingReader, unpack};
 use super::error::{refusal, web_page};
 use super::http::StreamedResponse;
 use super::rootfs::FileTree;
+use crate::blocking::run_blocking;
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
 use pinnace_core::sanitize::clean;
@@ -122,7 +123,7 @@ impl RegistryClientInner {
         }
         let (to, from) = mpsc::channel(AHEAD);
         let digest = layer.digest.clone();
-        let unpacking = tokio::task::spawn_blocking(move || {
+        let unpacking = run_blocking(move || {
             let unpacked = unpack(HashingReader::new(from), &digest, &mut work.tree, &mut work.left);
             unpacked.map(|()| work)
         });

@@ -12,6 +12,7 @@ use rustls::{ClientConfig, RootCertStore};
 use tokio::sync::OnceCell;
 
 use super::ConnectionPolicy;
+use crate::blocking::run_blocking;
 use crate::http::{TlsConfigProvider, client_config, system_roots};
 
 /// The folder in which Docker keeps extra certificate authorities, with a subfolder for each registry:
@@ -73,7 +74,7 @@ impl TlsConfigProvider for RegistryTls {
 
 /// Runs file access on a blocking thread; `None` if the runtime is shutting down.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    tokio::task::spawn_blocking(work).await.ok()
+    run_blocking(work).await.ok()
 }
 
 fn make(roots: &Arc<RootCertStore>, folder: Option<&Path>) -> TlsConfigResult {

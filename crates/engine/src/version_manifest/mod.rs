@@ -20,6 +20,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::blocking::run_blocking;
 use crate::clock;
 use crate::private_files::private_folder;
 use crate::registry::{RegistryTransport, UrlDownloader};
@@ -155,7 +156,7 @@ fn read(path: &Path) -> io::Result<(String, Option<Time>)> {
 }
 
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
-    tokio::task::spawn_blocking(work).await.unwrap_or_else(|_| Err("pinnace is shutting down".to_owned()))
+    run_blocking(work).await.unwrap_or_else(|_| Err("pinnace is shutting down".to_owned()))
 }
 
 impl CachedVersionUrl {

@@ -11,6 +11,7 @@ use super::key::{Key, KeySequence};
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
 use super::suggest::did_you_mean;
 use crate::action::{Action, KeyContext};
+use pinnace_core::shared_code::CollectMap as _;
 
 /// The value in a file that removes the binding of a key.
 const UNBOUND: &str = "none";
@@ -61,7 +62,7 @@ impl Keymap {
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
         let shelf = builtin::keymaps(user);
-        let reached = KeyContext::ALL.iter().map(|context| (*context, OnceLock::new())).collect();
+        let reached = KeyContext::ALL.iter().map(|context| (*context, OnceLock::new())).collect_map();
         let mut map = Self { name: name.to_owned(), rows: Vec::new(), reached };
         let layers = shelf.layers(name, &mut warnings);
         for layer in &layers {

@@ -17,6 +17,7 @@ use crate::fuzzy::Fuzzy;
 use crate::image::{Digest, ImageRef};
 use crate::image_tag::{TagMutability, constancy};
 use crate::registry::Facts;
+use crate::shared_code::SharedSort as _;
 use crate::tag_scheme::TagScheme;
 use crate::time::Time;
 
@@ -132,7 +133,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
         let place = order::TagRank::of(name, family.as_ref(), has_dates);
         rows.push((place, source.candidate(text, name, None, &repository)));
     }
-    rows.sort_by(|(a, _), (b, _)| a.cmp(b));
+    rows.shared_sort_by(|(a, _), (b, _)| a.cmp(b));
     gathered(rows.into_iter().map(|(_, row)| row))
 }
 
@@ -242,6 +243,6 @@ pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<us
         let best = if whole { score(&candidate.text) } else { candidate.tags().filter_map(&mut score).max() };
         found.extend(best.map(|best| (Reverse(best), at)));
     }
-    found.sort();
+    found.shared_sort();
     found.into_iter().map(|(_, at)| at).collect()
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::{HealthInput, LOOP_WINDOW};
+use crate::shared_code::SharedSort as _;
 use crate::size::memory;
 use crate::swarm::task_slots::TaskSlotKey;
 use crate::swarm::{EditableFields, RestartCondition, Service, Task, TaskState};
@@ -153,7 +154,7 @@ fn exit_in(error: &str) -> Option<i64> {
 fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
     let mut intervals: Vec<Duration> = Vec::new();
     for mut ends in places {
-        ends.sort_unstable();
+        ends.shared_sort();
         let known = intervals.len();
         intervals.extend(ends.windows(2).filter_map(|pair| Some(pair.last()?.since(*pair.first()?))));
         if intervals.len() == known {

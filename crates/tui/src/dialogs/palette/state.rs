@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::iter;
 
 use pinnace_core::fuzzy::Fuzzy;
+use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 
 use crate::action::Action;
@@ -168,7 +169,7 @@ impl Palette {
             Some((Reverse(rank), length, at))
         };
         let mut all: Vec<_> = self.entries.iter().enumerate().filter_map(score).collect();
-        all.sort_unstable();
+        all.shared_sort();
         self.matching = all.len();
         all.truncate(MOST);
         let found = all.into_iter().map(|(Reverse((how, _)), _, entry)| {

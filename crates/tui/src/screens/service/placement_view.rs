@@ -21,6 +21,7 @@ use pinnace_core::placement_diagnosis::{
     ConditionState, NodeConditionCheck, NodeSuitability, NodeVerdict, PlacementDiagnosis,
 };
 use pinnace_core::sanitize::clean;
+use pinnace_core::shared_code::SharedSort as _;
 
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::width::{middle, width};
@@ -49,7 +50,7 @@ impl GridColumns {
             heading.max(widest).min(WIDEST)
         };
         let mut order: Vec<usize> = (0..found.conditions.len()).collect();
-        order.sort_by_key(|at| is_met(*at));
+        order.shared_sort_by_key(|at| is_met(*at));
         let mut left = room.saturating_sub(LEAD + name + MORE);
         let mut conditions = Vec::new();
         for at in order {
@@ -59,7 +60,7 @@ impl GridColumns {
                 conditions.push((at, cells));
             }
         }
-        conditions.sort_unstable();
+        conditions.shared_sort();
         Self { name, conditions }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pinnace_core::shared_code::{CollectMap as _, SharedSort as _};
 use pinnace_core::swarm::GroupKind;
 
 use crate::filter::FleetFilter;
@@ -21,7 +22,7 @@ pub(crate) fn build_with_summary(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, F
     let none = FleetFilter::default();
     let all = FleetRowsInput { filter: &none, ..*view };
     let groups = gather(&all);
-    let summary = FleetSummary { drifted: groups.iter().flat_map(ListedGroup::drifted).cloned().collect() };
+    let summary = FleetSummary { drifted: groups.iter().flat_map(ListedGroup::drifted).cloned().collect_map() };
     let rows = if view.filter.is_empty() { rows_of(view, groups) } else { build(view) };
     (rows, summary)
 }
@@ -30,7 +31,7 @@ fn rows_of<'a>(view: &FleetRowsInput<'a>, mut groups: Vec<ListedGroup<'a>>) -> V
     if view.flat.is_some() {
         return flat(view, &groups);
     }
-    groups.sort_by_key(ListedGroup::place);
+    groups.shared_sort_by_key(ListedGroup::place);
     if view.order != FleetOrder::Trouble {
         return sorted(view, &groups);
     }
@@ -57,7 +58,7 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
         group.members(view).services.iter().map(of).min().unwrap_or((i64::MAX, String::new()))
     };
     let mut groups: Vec<_> = groups.iter().collect();
-    groups.sort_by_cached_key(value);
+    groups.shared_sort_by_cached_key(value);
     let mut rows = Vec::new();
     for group in groups {
         group.rows(view, Density::ALL[0], &mut rows);
@@ -92,7 +93,7 @@ fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetR
             FleetRow::Service(Arc::new(row))
         }));
     }
-    rows.sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
+    rows.shared_sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
     rows
 }
 
