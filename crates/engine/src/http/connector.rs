@@ -152,7 +152,10 @@ impl<'a> ConnectTarget<'a> {
             .map_err(|_| ConnectError::Settings { address: address(), why: "not a host name".to_owned() })?;
         let until = limit.map(|limit| Instant::now() + limit);
         match within(until, TlsConnector::from(config).connect(name, stream)).await {
-            Some(Ok(stream)) => Ok(Connection::new(stream)),
+            Some(Ok(stream)) => {
+                let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
+                Ok(Connection { is_http2, ..Connection::new(stream) })
+            }
             Some(Err(source)) => Err(ConnectError::Handshake { address: address(), source }),
             None => Err(ConnectError::Silent { address: address(), after: limit.unwrap_or_default() }),
         }
@@ -187,36 +190,40 @@ trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 
 /// An open connection of any kind.
-pub(crate) struct Connection(TokioIo<Box<dyn ByteStream>>);
+pub(crate) struct Connection {
+    stream: TokioIo<Box<dyn ByteStream>>,
+    /// Set if the TLS handshake chose HTTP/2.
+    is_http2: bool,
+}
 
 impl Connection {
     pub(crate) fn new(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Self {
-        Self(TokioIo::new(Box::new(stream)))
+        Self { stream: TokioIo::new(Box::new(stream)), is_http2: false }
     }
 }
 
 impl Pooled for Connection {
     fn connected(&self) -> Connected {
-        Connected::new()
+        if self.is_http2 { Connected::new().negotiated_h2() } else { Connected::new() }
     }
 }
 
 impl Read for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buf)
+        Pin::new(&mut self.stream).poll_read(cx, buf)
     }
 }
 
 impl Write for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, buf)
+        Pin::new(&mut self.stream).poll_write(cx, buf)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }

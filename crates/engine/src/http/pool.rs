@@ -9,7 +9,11 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::Connect;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 
-/// A pooled HTTP/1.1 client. Clones share its connections.
+/// The silence after which an HTTP/2 connection with open requests is pinged, and the wait for the answer. All requests to a
+/// host share it, so a dead one has to be noticed within the time limit of a lookup.
+const PING: Duration = Duration::from_secs(3);
+
+/// A pooled client: HTTP/1.1, or HTTP/2 where the TLS handshake chose it. Clones share its connections.
 pub(crate) type PooledClient<C> = Client<C, Full<Bytes>>;
 
 /// Makes a pool that keeps a connection without requests for `idle`.
@@ -18,6 +22,8 @@ pub(crate) fn pool<C: Connect + Clone>(connector: C, idle: Duration) -> PooledCl
         .timer(TokioTimer::new())
         .pool_timer(TokioTimer::new())
         .pool_idle_timeout(idle)
+        .http2_keep_alive_interval(PING)
+        .http2_keep_alive_timeout(PING)
         .build(connector)
 }
 

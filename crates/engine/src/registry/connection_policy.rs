@@ -11,7 +11,7 @@ pub struct RegistryLimits {
     pub connect: Duration,
     /// The time for one lookup: all its requests with their bodies, without the wait for a free slot.
     pub call: Duration,
-    /// The number of concurrent lookups per registry: a registry that hangs must not delay the others.
+    /// The number of concurrent lookups per registry over HTTP/1.1: a registry that hangs must not delay the others.
     pub at_once: usize,
 }
 

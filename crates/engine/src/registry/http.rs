@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt as _;
-use http::{HeaderMap, Request, StatusCode, Uri};
+use http::{HeaderMap, Request, StatusCode, Uri, Version};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::client::legacy::Error as ClientError;
+use hyper_util::client::legacy::connect::Connected;
 use tokio::time::Instant;
 
 use super::error::{RegistryConnectError, RegistryHttpError, root};
@@ -53,6 +54,8 @@ pub(super) struct StreamedResponse {
 pub(super) struct RegistryHttpClient {
     client: PooledClient<RegistryConnector>,
     connector: RegistryConnector,
+    /// The protocol of each server's last answer.
+    versions: Arc<Mutex<HashMap<String, Version>>>,
 }
 
 /// The hosts whose last connection attempt failed, with the time and the error.
@@ -77,7 +80,7 @@ impl RegistryHttpClient {
     /// Creates a client; `connect` limits name resolution and connecting together, and again the TLS handshake.
     pub fn new(dial: RegistryTransport, connect: Duration) -> Self {
         let connector = RegistryConnector { dial, connect, down: UnreachableHosts::default() };
-        Self { client: pool(connector.clone(), IDLE), connector }
+        Self { client: pool(connector.clone(), IDLE), connector, versions: Arc::default() }
     }
 
     /// Returns whether a server accepts a TLS connection; `None` if its name does not resolve.
@@ -97,6 +100,11 @@ impl RegistryHttpClient {
             }
             Err(_) => Some(false),
         }
+    }
+
+    /// Returns whether a server's last answer came over HTTP/2.
+    pub(super) fn is_multiplexed(&self, authority: &str) -> bool {
+        super::lock(&self.versions).get(authority) == Some(&Version::HTTP_2)
     }
 
     /// Returns whether the last attempt to connect to a server failed.
@@ -131,6 +139,7 @@ impl RegistryHttpClient {
         let request = request.clone().map(Full::new);
         let response = send(&self.client, None, request).await.map_err(|error| broken(&host, &error))?;
         let (head, body) = response.into_parts();
+        super::lock(&self.versions).insert(host.clone(), head.version);
         Ok(StreamedResponse { status: head.status, headers: head.headers, body, host })
     }
 }
@@ -170,7 +179,9 @@ fn broken(host: &str, error: &ClientError) -> (RegistryHttpError, bool) {
     if let Some(dial) = find::<RegistryConnectError>(error) {
         return (RegistryHttpError::Dial(dial.clone()), false);
     }
-    let again = find::<hyper::Error>(error).is_some_and(hyper::Error::is_incomplete_message);
+    // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
+    let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);
+    let again = is_shared || find::<hyper::Error>(error).is_some_and(hyper::Error::is_incomplete_message);
     (RegistryHttpError::Broken(host.to_owned(), root(error)), again)
 }
 

@@ -106,9 +106,7 @@ impl RegistryClientInner {
         if !layer.media_type.contains("tar") || layer.media_type.contains("encrypted") {
             return Err(LookupError::Other(format!("it has an unsupported type: {}", layer.media_type)));
         }
-        let turns = self.turns(&image.host);
-        // The semaphore is never closed, so this cannot fail.
-        let _turn = turns.acquire().await;
+        let _turn = self.turn(&image.host).await;
         let uri = self.uri(image, &format!("blobs/{}", layer.digest)).await?;
         let opened = timeout(self.policy.limits.call, self.open(image, Method::GET, uri, "*/*"));
         let opened = opened.await.map_err(|_| silent(&image.host, self.policy.limits.call))??;

@@ -36,7 +36,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::{OnceCell, Semaphore};
+use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
 pub use self::connection_policy::{ConnectionPolicy, RegistryLimits, RegistrySettings};
@@ -57,6 +57,8 @@ use pinnace_core::registry::{
 
 /// The longest wait for a list of packages, which can be large.
 const PACKAGES: Duration = Duration::from_secs(60);
+/// The number of lookups that share one turn over HTTP/2, where they need no connections of their own.
+const STREAMS: u32 = 4;
 
 /// A client for all registries, with its caches: connections, tokens, manifests by digest. Clones share them.
 #[derive(Clone)]
@@ -160,9 +162,7 @@ impl RegistryClient {
     /// # Errors
     /// The reason why the list could not be read.
     pub async fn packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
-        let turns = self.0.turns(&image.host);
-        // The semaphore is never closed, so this cannot fail.
-        let _turn = turns.acquire().await;
+        let _turn = self.0.turn(&image.host).await;
         let late = || LookupError::Unreachable(format!("no complete answer within {} s", PACKAGES.as_secs()));
         timeout(PACKAGES, self.0.list_packages(image)).await.unwrap_or_else(|_| Err(late()))
     }
@@ -236,19 +236,23 @@ impl RegistryClientInner {
         asking: impl Future<Output = Result<T, LookupError>>,
     ) -> Result<T, LookupError> {
         let limits = &self.policy.limits;
-        let turns = self.turns(host);
-        // The semaphore is never closed, so this cannot fail.
-        let _turn = turns.acquire().await;
+        let mut turn = self.turn(host).await;
+        if self.http.is_multiplexed(connection_policy::server_of(host)) {
+            turn = turn.and_then(|mut whole| whole.split(1));
+        }
+        let _turn = turn;
         timeout(limits.call, asking).await.unwrap_or_else(|_| {
             let seconds = limits.call.as_secs();
             Err(LookupError::Unreachable(format!("{host} did not answer in full within {seconds} s")))
         })
     }
 
-    /// Returns the semaphore that limits concurrent requests to a host.
-    fn turns(&self, host: &str) -> Arc<Semaphore> {
-        let at_once = self.policy.limits.at_once.max(1);
-        lock(&self.turns).entry(host.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(at_once))).clone()
+    /// Waits for one of the turns that limit concurrent requests to a host; it has [`STREAMS`] permits.
+    async fn turn(&self, host: &str) -> Option<OwnedSemaphorePermit> {
+        let all = || Arc::new(Semaphore::new(self.policy.limits.at_once.max(1) * STREAMS as usize));
+        let turns = lock(&self.turns).entry(host.to_owned()).or_insert_with(all).clone();
+        // The semaphore is never closed.
+        turns.acquire_many_owned(STREAMS).await.ok()
     }
 }
 

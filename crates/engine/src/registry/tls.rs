@@ -52,7 +52,7 @@ impl RegistryTls {
         let roots =
             self.roots.get_or_init(|| async { blocking(|| Arc::new(system_roots())).await.unwrap_or_else(none) }).await;
         if self.policy.is_insecure(authority) {
-            let unchecked = || client_config(None).map(|it| Arc::new(it.with_no_client_auth()));
+            let unchecked = || client_config(None).map(|it| with_http2(it.with_no_client_auth()));
             return cell.get_or_init(|| async { unchecked().map_err(|error| error.to_string()) }).await.clone();
         }
         cell.get_or_init(|| async {
@@ -87,7 +87,13 @@ fn make(roots: &Arc<RootCertStore>, folder: Option<&Path>) -> TlsConfigResult {
         Arc::new(more)
     };
     let builder = client_config(Some(roots)).map_err(|error| error.to_string())?;
-    Ok(Arc::new(builder.with_no_client_auth()))
+    Ok(with_http2(builder.with_no_client_auth()))
+}
+
+/// Offers HTTP/2 in the handshake (RFC 7301).
+fn with_http2(mut config: ClientConfig) -> Arc<ClientConfig> {
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    Arc::new(config)
 }
 
 fn extra_roots(folder: &Path) -> Vec<CertificateDer<'static>> {

@@ -6,17 +6,22 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::*;
 
-async fn serve() -> String {
+fn acceptor(protocols: &[&[u8]]) -> tokio_rustls::TlsAcceptor {
     let certs = CertificateDer::from_pem_slice(include_bytes!("../testdata/server.crt")).unwrap();
     let key = PrivateKeyDer::from_pem_slice(include_bytes!("../testdata/server.key")).unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = rustls::ServerConfig::builder_with_provider(provider)
+    let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth()
         .with_single_cert(vec![certs], key)
         .unwrap();
-    let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));
+    config.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
+    tokio_rustls::TlsAcceptor::from(Arc::new(config))
+}
+
+async fn serve() -> String {
+    let acceptor = acceptor(&[]);
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let fake = Fake::new(|_| manifest(&index()));
@@ -76,4 +81,52 @@ async fn an_insecure_registry_with_its_own_certificate_is_used_over_https() {
     let host = serve().await;
     let fact = registry(None, &host).look(&image(&format!("{host}/pg:1"))).await.unwrap();
     assert_eq!(fact.platforms, Some(linux(&["amd64", "arm64"])));
+}
+
+/// Serves one index under all tags, over HTTP/2 only. Requests for `many-N` are answered once 32 of them are open on their
+/// connection. After the first request for `dead`, its connection stays open and silent.
+async fn serve_http2() -> String {
+    let (acceptor, has_died) = (acceptor(&[b"h2"]), Arc::new(AtomicBool::new(false)));
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let host = listener.local_addr().unwrap().to_string();
+    let connection = |stream, has_died: Arc<AtomicBool>| async move {
+        let signals = Arc::new((tokio::sync::Barrier::new(32), tokio::sync::Notify::new()));
+        let service = hyper::service::service_fn(|request: Request<Incoming>| {
+            let (signals, has_died) = (Arc::clone(&signals), Arc::clone(&has_died));
+            async move {
+                if request.uri().path().contains("many") {
+                    signals.0.wait().await;
+                } else if request.uri().path().ends_with("dead") && !has_died.swap(true, Ordering::SeqCst) {
+                    signals.1.notify_one();
+                    std::future::pending::<()>().await;
+                }
+                let body = if request.method() == Method::HEAD { String::new() } else { index() };
+                Response::builder().header("docker-content-digest", sha(index().as_bytes())).body(body)
+            }
+        });
+        let server = hyper::server::conn::http2::Builder::new(hyper_util::rt::TokioExecutor::new());
+        let mut serving = server.serve_connection(TokioIo::new(stream), service);
+        tokio::select! {
+            _ = &mut serving => {}
+            () = signals.1.notified() => std::future::pending().await,
+        }
+    };
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            if let Ok(stream) = acceptor.accept(stream).await {
+                tokio::spawn(connection(stream, Arc::clone(&has_died)));
+            }
+        }
+    });
+    host
+}
+
+#[tokio::test]
+async fn lookups_share_an_http2_connection_and_a_dead_one_is_replaced() {
+    let host = serve_http2().await;
+    let registry = registry(None, &host);
+    let look = async |tag: String| registry.look(&image(&format!("{host}/pg:{tag}"))).await.unwrap();
+    look("1".to_owned()).await;
+    futures_util::future::join_all((0..32).map(|at| look(format!("many-{at}")))).await;
+    look("dead".to_owned()).await;
 }
