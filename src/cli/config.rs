@@ -121,7 +121,8 @@ pub fn keys(stage: &CliContext, args: &KeysArgs) -> Result<Exit, Failure> {
 fn keymap(common: &CommonArgs, name: Option<&str>) -> Result<Keymap, Failure> {
     let (config, _) = settings(common);
     let Some(name) = name else { return Ok(config.keymap) };
-    let names: Vec<String> = config.keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();
-    let found = config.keymaps.into_iter().find(|keymap| keymap.name() == name);
+    let keymaps = config.keymaps();
+    let names: Vec<String> = keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();
+    let found = keymaps.into_iter().find(|keymap| keymap.name() == name);
     found.ok_or_else(|| usage(format!("unknown keymap `{name}`"), format!("choose one of: {}", names.join(", "))))
 }

@@ -7,8 +7,6 @@
 //! - Colours are written for the terminal's depth: none at all without colours, and with the oldest codes for sixteen
 //!   colours.
 
-use std::collections::HashMap;
-
 use ratatui::buffer::Cell;
 use ratatui::style::{Color, Modifier};
 
@@ -151,14 +149,14 @@ fn cells(cell: &Cell) -> u16 {
 #[derive(Debug)]
 pub struct FrameEncoder {
     depth: ColorDepth,
-    /// The cells as they were written, by row and column.
-    screen: HashMap<(u16, u16), Cell>,
+    /// The cells as they were written, by row and column; `None` where that is not known.
+    screen: Vec<Vec<Option<Cell>>>,
 }
 
 impl FrameEncoder {
     /// Makes an encoder for a terminal of this colour depth.
     pub fn new(depth: ColorDepth) -> Self {
-        Self { depth, screen: HashMap::new() }
+        Self { depth, screen: Vec::new() }
     }
 
     /// Forgets the screen, which was cleared.
@@ -197,12 +195,22 @@ impl FrameEncoder {
                 run.add(cell);
                 runs.push(run);
             }
-            for hidden in 1..cells(cell) {
-                self.screen.remove(&(row, column + hidden));
-            }
-            self.screen.insert((row, column), cell.clone());
+            self.remember(row.into(), column.into(), cell);
         }
         runs
+    }
+
+    fn remember(&mut self, row: usize, column: usize, cell: &Cell) {
+        if self.screen.len() <= row {
+            self.screen.resize(row + 1, Vec::new());
+        }
+        let (line, end) = (&mut self.screen[row], column + usize::from(cells(cell)));
+        while line.len() < end {
+            line.push(None);
+        }
+        line[column] = Some(cell.clone());
+        // A wide character hides the cells behind it.
+        line[column + 1..end].fill(None);
     }
 
     /// Extends a run over unchanged cells up to a column; returns whether it reaches it.
@@ -216,8 +224,8 @@ impl FrameEncoder {
         }
         let mut filled = run.clone();
         let is_filled = (run.end..column).all(|column| {
-            let cell = self.screen.get(&(run.row, column)).filter(|cell| cell.symbol().is_ascii());
-            cell.is_some_and(|cell| filled.add(cell))
+            let cell = self.screen.get(usize::from(run.row)).and_then(|line| line.get(usize::from(column))?.as_ref());
+            cell.is_some_and(|cell| cell.symbol().is_ascii() && filled.add(cell))
         });
         if is_filled {
             *run = filled;

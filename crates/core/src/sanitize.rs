@@ -18,7 +18,16 @@ const MARKS: usize = 4;
 /// Returns the text as one line: without escape sequences, control and invisible characters, and
 /// with a blank for each line break or tab.
 pub fn clean(text: &str) -> String {
-    strip(text, false, |_, _| {}).into_owned()
+    if is_printable_ascii(text) { text.to_owned() } else { strip(text, false, |_, _| {}).into_owned() }
+}
+
+/// Returns whether each byte of a text is a character of one cell. Nearly all texts are, and need no Unicode table.
+pub fn is_printable_ascii(text: &str) -> bool {
+    let mut rest = text.as_bytes();
+    while let [b' '..=b'~', after @ ..] = rest {
+        rest = after;
+    }
+    rest.is_empty()
 }
 
 /// Returns the text like [`clean`], and reports the codes of each sequence that sets a style (SGR), with its place in the

@@ -1,5 +1,6 @@
 //! Text measured in terminal cells: its width and its line breaks.
 
+use pinnace_core::sanitize::is_printable_ascii;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 /// The cells beside the lines of a screen of text: two before each line, and one at its end.
@@ -7,7 +8,7 @@ pub(crate) const MARGIN: usize = 3;
 
 /// Returns the width of a text, in cells.
 pub fn width(text: &str) -> usize {
-    text.width()
+    if is_printable_ascii(text) { text.len() } else { text.width() }
 }
 
 /// Breaks a text into lines of at most `cells` cells, at blanks where possible, else after a slash.

@@ -50,8 +50,8 @@ pub struct Config {
     pub keymap: Keymap,
     /// The selected theme.
     pub theme: Theme,
-    /// All available keymaps.
-    pub keymaps: Vec<Keymap>,
+    /// All available keymaps if the user has any: their mistakes are reported at the start.
+    keymaps: Vec<Keymap>,
     /// All available themes.
     pub themes: Vec<Theme>,
     /// All available contracts.
@@ -86,7 +86,8 @@ pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
         add(more);
         keymap
     };
-    let keymaps: Vec<Keymap> = names.keymaps.iter().map(|name| load_keymap(name)).collect();
+    let keymaps: Vec<Keymap> =
+        names.keymaps.iter().filter(|_| !texts.keymaps.is_empty()).map(|name| load_keymap(name)).collect();
     let selected = keymaps.iter().find(|keymap| keymap.name() == settings.keymap).cloned();
     let keymap = selected.unwrap_or_else(|| load_keymap(&settings.keymap));
     let mut load_theme = |name: &str| {
@@ -112,6 +113,14 @@ impl Default for Config {
 }
 
 impl Config {
+    /// Returns all available keymaps.
+    pub fn keymaps(&self) -> Vec<Keymap> {
+        if self.keymaps.is_empty() {
+            return Keymap::names(&[]).into_iter().map(|name| Keymap::load(name, &[]).0).collect();
+        }
+        self.keymaps.clone()
+    }
+
     /// Returns the configuration with all themes reduced to the colours a terminal can show.
     #[must_use]
     pub fn for_depth(self, depth: ColorDepth) -> Self {
@@ -152,7 +161,8 @@ mod tests {
         let (config, warnings) = load(&ConfigTexts::default());
         assert_eq!(warnings, []);
         assert_eq!((config.theme.name(), config.keymap.name()), ("ansi16", "default"));
-        assert_eq!((config.themes.len(), config.keymaps.len()), (5, 3));
+        assert_eq!((config.themes.len(), config.keymaps().len()), (5, 3));
+        assert!(Keymap::names(&[]).into_iter().all(|name| Keymap::load(name, &[]).1.is_empty()));
     }
 
     #[test]

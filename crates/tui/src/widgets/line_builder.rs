@@ -1,6 +1,9 @@
 //! Lines built from parts, in the theme's styles.
 
+use std::ops::Range;
+
 use ratatui::Frame;
+use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
@@ -8,6 +11,7 @@ use ratatui::text::{Line, Span};
 use crate::config::{StyleRole, Theme};
 use crate::state::State;
 use pinnace_core::plan::plural;
+use pinnace_core::sanitize::is_printable_ascii;
 
 use crate::widgets::width::{end, left, width};
 
@@ -81,8 +85,27 @@ pub fn draw(frame: &mut Frame<'_>, area: Rect, row: usize, line: &Line<'_>) {
     let y = area.y.saturating_add(row);
     // The buffer cuts a line at its right edge only.
     if row < area.height && (buffer.area.top()..buffer.area.bottom()).contains(&y) && area.x >= buffer.area.x {
-        buffer.set_line(area.x, y, line, area.width);
+        let (mut x, right) = (area.x, area.right().min(buffer.area.right()));
+        for span in &line.spans {
+            if x < right {
+                x = draw_text(buffer, (x..right, y), &span.content, line.style.patch(span.style));
+            }
+        }
     }
+}
+
+/// Draws a text in some columns of a row of the buffer, and returns the column behind it. The search for graphemes would be
+/// half of a frame's work, so ASCII is drawn without it.
+fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, style: Style) -> u16 {
+    if !is_printable_ascii(text) {
+        return buffer.set_stringn(columns.start, y, text, columns.len(), style).0;
+    }
+    let end = columns.start.saturating_add(u16::try_from(text.len()).unwrap_or(u16::MAX)).min(columns.end);
+    let first = buffer.index_of(columns.start, y);
+    for at in 0..usize::from(end - columns.start) {
+        buffer.content[first + at].set_symbol(&text[at..=at]).set_style(style);
+    }
+    end
 }
 
 /// Applies the style of the selection to rows of an area.
@@ -107,7 +130,7 @@ pub(crate) fn out_of_sight(state: &State, (top, page): (usize, usize), total: us
 }
 
 /// Returns the first of `total` lines to show, so that the wanted lines are in view with some that follow.
-pub fn window(wanted: &std::ops::Range<usize>, page: usize, total: usize) -> usize {
+pub fn window(wanted: &Range<usize>, page: usize, total: usize) -> usize {
     let below = (page / 4).min(total.saturating_sub(wanted.end));
     (wanted.end + below).saturating_sub(page).min(wanted.start).min(total.saturating_sub(page))
 }

@@ -32,7 +32,7 @@ impl Editor {
 
     /// Returns whether the whole text is this one.
     pub(crate) fn is(&self, text: &str) -> bool {
-        self.lines().iter().map(String::as_str).eq(text.split('\n'))
+        self.size() == text.len() && self.lines().iter().map(String::as_str).eq(text.split('\n'))
     }
 
     /// Returns a number that changes with each edit.
