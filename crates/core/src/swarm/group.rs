@@ -136,6 +136,11 @@ pub fn is_postgres(service: &Service) -> bool {
 
 /// Formats bytes as lower-case hexadecimal digits.
 pub fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
-    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let mut digits = vec![0; bytes.len() * 2];
+    for at in 0..bytes.len() {
+        digits[2 * at] = DIGITS[usize::from(bytes[at] >> 4)];
+        digits[2 * at + 1] = DIGITS[usize::from(bytes[at] & 0xf)];
+    }
+    String::from_utf8(digits).unwrap_or_default()
 }

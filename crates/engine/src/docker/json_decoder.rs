@@ -31,8 +31,17 @@ pub(super) use task_decoder::TaskDecoder;
 
 /// Returns the value at a path of members, such as `/Spec/Name`; `None` if a member is absent. Unlike a JSON pointer it knows no
 /// indexes and no escapes, which takes a tenth of the time.
-pub(super) fn member<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
-    path.split('/').skip(1).try_fold(value, |value, key| value.get(key))
+pub(super) fn member<'a>(mut value: &'a Value, path: &str) -> Option<&'a Value> {
+    let mut rest = path.as_bytes();
+    while let [b'/', after @ ..] = rest {
+        // Objects have few members, and most differ in their length or first letter: that is faster than splitting the path.
+        let is_next = |key: &[u8]| {
+            matches!(after.get(key.len()), None | Some(b'/')) && key.first() == after.first() && after.starts_with(key)
+        };
+        let (key, inner) = value.as_object()?.iter().find(|(key, _)| is_next(key.as_bytes()))?;
+        (value, rest) = (inner, &after[key.len()..]);
+    }
+    Some(value)
 }
 
 /// Returns the exact text at a path; empty if there is none.

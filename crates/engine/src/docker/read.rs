@@ -182,11 +182,7 @@ pub(super) fn entries<'a>(what: &str, body: &'a [u8]) -> Result<Vec<&'a RawValue
 }
 
 /// Reads the entries that can be read.
-pub(super) fn readable<'a, T>(
-    what: &str,
-    entries: Vec<&'a RawValue>,
-    read: impl FnMut(&'a RawValue) -> Option<T>,
-) -> ApiListing<T> {
+pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) -> Option<T>) -> ApiListing<T> {
     let all = entries.len();
     let items: Vec<T> = entries.into_iter().filter_map(read).collect();
     let odd = all - items.len();

@@ -14,6 +14,8 @@ use pinnace_core::swarm::Service;
 
 /// What is read here, for the messages of errors.
 const SERVICES: &str = "reading the services";
+/// The number of services from which a second thread is worth its start.
+const LONG: usize = 100;
 
 /// The ids of services by a hash of what was read of them last.
 #[derive(Clone, Debug, Default)]
@@ -98,13 +100,13 @@ impl Docker {
         };
         let mut known = known.lock();
         let (mut ids, mut fresh) = (BTreeSet::new(), HashMap::new());
-        let mut entries = entries(SERVICES, &body)?;
-        entries.retain(|raw| known.get(&hash_of(raw)).is_none_or(|id| !ids.insert(id.clone())));
-        let changed = readable(SERVICES, entries, |raw| {
-            let service = self.read_service(raw)?;
-            fresh.insert(hash_of(raw), service.id.clone());
-            Some(service)
-        });
+        let mut entries: Vec<_> = entries(SERVICES, &body)?.into_iter().map(|raw| (hash_of(raw), raw)).collect();
+        entries.retain(|(hash, _)| known.get(hash).is_none_or(|id| !ids.insert(id.clone())));
+        let read = in_halves(&entries, |(_, raw)| self.read_service(raw));
+        for ((hash, _), service) in entries.iter().zip(&read) {
+            fresh.extend(service.as_ref().map(|service| (*hash, service.id.clone())));
+        }
+        let changed = readable(SERVICES, read, |service| service);
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
             let changed: BTreeSet<&String> = fresh.values().collect();
@@ -113,4 +115,20 @@ impl Docker {
         }
         Ok(ServiceList { ids, changed })
     }
+}
+
+/// Converts entries in their order; a long list on two threads, because the first screen waits for it.
+fn in_halves<E: Sync, T: Send>(entries: &[E], convert: impl Fn(&E) -> T + Sync) -> Vec<T> {
+    let all = |entries: &[E]| entries.iter().map(&convert).collect::<Vec<T>>();
+    if entries.len() < LONG {
+        return all(entries);
+    }
+    let (first, second) = entries.split_at(entries.len() / 2);
+    std::thread::scope(|scope| {
+        let helper = std::thread::Builder::new().spawn_scoped(scope, || all(second));
+        let mut converted = all(first);
+        // A machine in trouble may have no thread to give.
+        converted.extend(helper.ok().and_then(|helper| helper.join().ok()).unwrap_or_else(|| all(second)));
+        converted
+    })
 }

@@ -22,7 +22,7 @@ const UPDATE: &str = "/UpdateConfig";
 ///
 /// The image text is exact, not cleaned: it is compared with the engine's and posted to it.
 pub(super) fn places(spec: &Value) -> EditableFields {
-    let image = spec.pointer(IMAGE).and_then(Value::as_str).unwrap_or_default().to_owned();
+    let image = spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap_or_default().to_owned();
     let template = spec.get("TaskTemplate");
     if template.is_none_or(Value::is_null) {
         let whole = SpecField { path: TEMPLATE.to_owned(), value: template.cloned(), alone: false };
