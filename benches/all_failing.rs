@@ -74,7 +74,7 @@ fn news(state: &mut State) {
     let ids: Vec<&String> = world.services.keys().collect();
     let failed_again = |id: &&String, turn: usize| -> Vec<Task> {
         let mut tasks = world.tasks(id).to_vec();
-        tasks[0].error = format!("task: non-zero exit ({turn})");
+        tasks[0].error = format!("task: non-zero exit ({turn})").into();
         tasks
     };
     let history = |id: &&String, turn| Observation::Tasks { service: (*id).clone(), tasks: failed_again(id, turn) };

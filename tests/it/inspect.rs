@@ -108,8 +108,13 @@ async fn inspect(sim: &Arc<Sim>, args: &[&str], engine: bool) -> Said {
         .map_err(refused)
     }));
     let insecure = ["r.example:5000", "cdn.example"].map(str::to_owned).to_vec();
-    let policy =
-        ConnectionPolicy { insecure, with_tls: None, limits: RegistryLimits::default(), user_agent: String::new() };
+    let policy = ConnectionPolicy {
+        insecure,
+        with_tls: None,
+        cache: None,
+        limits: RegistryLimits::default(),
+        user_agent: String::new(),
+    };
     let cluster = Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()));
     let home = tempfile::tempdir().unwrap();
     let kept = Arc::default();

@@ -35,6 +35,7 @@ const LAYERS: &[Layer] = &[
             "thiserror",
             "nucleo-matcher",
             "fast-glob",
+            "arcstr",
             "unicode-width",
         ],
         never: &[],

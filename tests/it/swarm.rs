@@ -141,7 +141,7 @@ async fn tasks_match_the_templates_they_were_made_from() {
     };
     for service in services.iter().filter(is_lasting) {
         for task in docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await.unwrap() {
-            assert_eq!(task.rest.as_ref(), Some(&service.template), "{}", service.name);
+            assert_eq!(task.rest.as_deref(), Some(&service.template), "{}", service.name);
             assert_eq!(*task.places, ran(&service.places), "{}", service.name);
             compared.insert(service.name.clone());
         }

@@ -237,8 +237,9 @@ pub fn digest_of(text: &str) -> Option<Digest> {
 
 /// Returns whether two references name the same image: by an equal text or an equal digest.
 pub fn same(one: &str, other: &str) -> bool {
-    let digest = digest_of(one);
-    one == other || (digest.is_some() && digest == digest_of(other))
+    // This is asked for each task, and two digests seldom end alike.
+    let may_share_digest = || one.as_bytes().last_chunk::<8>() == other.as_bytes().last_chunk();
+    one == other || (may_share_digest() && digest_of(one).is_some_and(|digest| Some(digest) == digest_of(other)))
 }
 
 /// Returns whether a text names an image that something reports: by digest, or by tag if the text has no digest.

@@ -164,6 +164,7 @@ impl World {
             // The service may have been well in between.
             self.health.remove(&service);
         }
+        tasks.shrink_to_fit();
         self.tasks.insert(service.clone(), ServiceTasks { tasks, history: true });
         service
     }

@@ -226,6 +226,7 @@ fn with_registries(docker: Docker, sim: &Arc<Sim>) -> Cluster {
     let policy = ConnectionPolicy {
         insecure: vec![HUB.to_owned()],
         with_tls: None,
+        cache: None,
         limits: RegistryLimits::default(),
         user_agent: String::new(),
     };

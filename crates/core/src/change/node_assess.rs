@@ -236,7 +236,7 @@ impl<'a> NodeObservation<'a> {
                 .map(|node| node.hostname.clone())
                 .unwrap_or_default(),
             state: task.state.to_string(),
-            error: task.error.clone(),
+            error: task.error.to_string(),
             since: task.since,
             fresh,
         };

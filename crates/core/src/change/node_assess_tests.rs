@@ -38,7 +38,7 @@ fn observed<T>(after: &str, tasks: &[Given], read: impl FnOnce(&NodeObservation<
     let task = |(service, slot, node, state, desired, error): &Given| {
         let service = &services[&format!("{service}-id")];
         let mut task = sample::task(&format!("{}-{slot}-{node}", service.name), service, node, state.clone(), 5);
-        (task.slot, task.desired, task.error) = (Some(*slot), desired.clone(), (*error).to_owned());
+        (task.slot, task.desired, task.error) = (Some(*slot), desired.clone(), (*error).into());
         task.node = task.node.filter(|_| !node.is_empty());
         task
     };

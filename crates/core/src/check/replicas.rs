@@ -86,7 +86,7 @@ fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
         task.state == TaskState::Running
             && task.image == service.image()
             && number(&task.places.force.value) == number(&service.places.force.value)
-            && task.rest.as_ref().is_none_or(|rest| *rest == service.template)
+            && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
             && task.since.is_some_and(|since| now.since(since) > watched)
     };
     let mut wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running).peekable();

@@ -66,7 +66,7 @@ mod tests {
         world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let old = |node: &&str| Task {
-            image: text.to_owned(),
+            image: text.into(),
             desired: TaskState::Shutdown,
             ..sample::task(node, &service, node, state.clone(), 60)
         };

@@ -138,7 +138,7 @@ mod tests {
         world.apply(Observation::Nodes(nodes.to_vec()), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let task = |name: &&str| Task {
-            reserved: Some(Box::new(service.needs.reserved.clone())),
+            reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
             ..sample::task(&format!("t-{name}"), service, name, TaskState::Running, 60)
         };
         world.apply(Observation::Running { of: None, tasks: on.iter().map(task).collect() }, sample::NOW);

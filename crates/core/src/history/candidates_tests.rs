@@ -58,8 +58,8 @@ impl HistorySample {
 
     pub fn task(&self, image: &str, node: &str, state: TaskState, from: i64, until: i64) -> Task {
         let mut task = sample::task(&format!("{image}{from}"), &self.service, node, state, 0);
-        (task.image, task.created, task.since) = (image.to_owned(), Some(at(from)), Some(at(until)));
-        Arc::make_mut(&mut task.places).image.clone_from(&task.image);
+        (task.image, task.created, task.since) = (image.into(), Some(at(from)), Some(at(until)));
+        Arc::make_mut(&mut task.places).image = task.image.to_string();
         task
     }
 
@@ -337,7 +337,7 @@ fn a_node_that_could_not_get_an_image_says_nothing_about_its_runs() {
     tale.change(50, &pinned("2"), UnitState::Done, None);
     tale.change(2, &pinned("1"), UnitState::RolledBack, None);
     let lacked = tale.task(&pinned("1"), "a", TaskState::Rejected, 2, 2);
-    let lacked = Task { error: format!("No such image: {}", pinned("1")), ..lacked };
+    let lacked = Task { error: format!("No such image: {}", pinned("1")).into(), ..lacked };
     tale.tasks(vec![lacked.clone()]);
     let fared = |tale: &HistorySample| {
         let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);

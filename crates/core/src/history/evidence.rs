@@ -4,6 +4,7 @@
 //! exit code 0 look the same in the API (observed on Docker Engine 28.5.2). So an image *ran* only if a journal or a
 //! console says so, or if a task lived longer than it could have without running.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::image::same;
@@ -95,7 +96,7 @@ pub(crate) fn run_time(task: &Task, service: &Service, now: Time) -> Option<Dura
         // The error of a container that ran and ended by itself; other errors come from containers that never started
         // or never became healthy. Its life may be a long wait or pull before a short run.
         TaskState::Failed => {
-            task.error.starts_with("task: non-zero exit") && !task.error.contains("unhealthy") && life >= HOUR + idle
+            life >= HOUR + idle && task.error.starts_with("task: non-zero exit") && !task.error.contains("unhealthy")
         }
         _ => false,
     };
@@ -327,8 +328,11 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     let newest = |proven: bool| {
         let stopped = |task: &Task| task.state == TaskState::Shutdown && task.exit_code.is_some();
         let ended = |task: &&Task| if proven { run_time(task, service, now).is_some() } else { stopped(task) };
-        let tasks = world.tasks(&service.id).iter().filter(ended).filter(|task| well(&task.image));
-        tasks.max_by_key(|task| task.since.or(task.created)).map(|task| task.image.clone())
+        // Thousands of tasks can have one image, whose evidence reads all of them.
+        let mut known = BTreeMap::new();
+        let tasks = world.tasks(&service.id).iter().filter(ended);
+        let tasks = tasks.filter(|task| *known.entry(task.image.as_str()).or_insert_with(|| well(&task.image)));
+        tasks.max_by_key(|task| task.since.or(task.created)).map(|task| task.image.to_string())
     };
     let of_journal = || {
         world.history(group).newest_first().find_map(|entry| {

@@ -45,7 +45,7 @@ fn lived(state: TaskState, seconds: i64, error: &str) -> Task {
     let end = 600;
     Task {
         created: Some(Time(sample::NOW.0 - (end + seconds) * 1000)),
-        error: error.to_owned(),
+        error: error.into(),
         exit_code: Some(0),
         desired: TaskState::Shutdown,
         ..task(&format!("{state}{seconds}{error}"), &service, "r/web:x", state, end)

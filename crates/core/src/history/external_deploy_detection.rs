@@ -50,12 +50,7 @@ pub fn record(id: &str, group: &GroupKey, world: &World, sightings: &[ExternalDe
         extra: UnknownKeys::new(),
     };
     let by = first.map(|one| Value::from(one.by.as_str())).unwrap_or_default();
-    ChangeRecord {
-        v: FIRST_VERSION,
-        change: id.to_owned(),
-        plan,
-        extra: [("by".to_owned(), by)].into_iter().collect_map(),
-    }
+    ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
 /// Returns whether a service has run without trouble for the settle time; a task that has just started may still fail.

@@ -148,14 +148,14 @@ mod tests {
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let task = |id: &str, node: &str, digit: &str, state, ago| {
             let desired = if state == TaskState::Running { TaskState::Running } else { TaskState::Shutdown };
-            Task { image: image(digit), desired, ..sample::task(id, &service, node, state, ago) }
+            Task { image: image(digit).into(), desired, ..sample::task(id, &service, node, state, ago) }
         };
         let tasks = vec![
             task("1", "a", "1", TaskState::Shutdown, 600),
             task("2", "a", "2", TaskState::Running, 500),
             // Another tag of the same digest counts; a task that the node rejected does not.
             Task {
-                image: image("1").replace(":1@", ":x@"),
+                image: image("1").replace(":1@", ":x@").into(),
                 slot: Some(3),
                 ..task("3", "b", "1", TaskState::Shutdown, 60)
             },
@@ -185,7 +185,7 @@ mod tests {
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         // It ran for seconds only, or not at all: its container was created in any case.
         let short = Task {
-            image: image("1"),
+            image: image("1").into(),
             desired: TaskState::Shutdown,
             ..sample::task("1", &service, "a", TaskState::Shutdown, 30)
         };
@@ -207,7 +207,7 @@ mod tests {
         world.apply(Observation::Nodes(vec![clone("a"), clone("b")]), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let ran = Task {
-            image: image("1"),
+            image: image("1").into(),
             desired: TaskState::Shutdown,
             ..sample::task("1", &service, "a", TaskState::Shutdown, 600)
         };

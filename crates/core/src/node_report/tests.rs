@@ -26,7 +26,7 @@ fn world(services: &[(Service, &[&str])], change: impl FnOnce(&mut Vec<Node>)) -
     for (service, on) in services {
         let task = |(slot, node): (u64, &&str)| Task {
             slot: Some(slot),
-            reserved: Some(Box::new(service.needs.reserved.clone())),
+            reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
             desired: if service.mode.is_job() { TaskState::Complete } else { TaskState::Running },
             ..sample::task(&format!("{}-{slot}", service.name), service, node, TaskState::Running, 60)
         };

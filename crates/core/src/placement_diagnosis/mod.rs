@@ -206,7 +206,7 @@ impl PlacementInput<'_> {
             let same = |known: &&mut PendingReason| known.engine == task.error && known.computed == computed;
             match reasons.iter_mut().find(same) {
                 Some(known) => known.tasks += 1,
-                None => reasons.push(PendingReason { tasks: 1, engine: task.error.clone(), computed }),
+                None => reasons.push(PendingReason { tasks: 1, engine: task.error.to_string(), computed }),
             }
         }
         reasons.shared_sort_by_key(|reason| Reverse(reason.tasks));

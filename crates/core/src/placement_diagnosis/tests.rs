@@ -38,7 +38,7 @@ impl Setup {
         for service in [&self.web, &self.other] {
             let mine = self.tasks.iter().filter(|task| task.service == service.id).cloned();
             let tasks = mine.map(|task| Task {
-                error: if task.state == TaskState::Pending { engine.to_owned() } else { String::new() },
+                error: if task.state == TaskState::Pending { engine.into() } else { "".into() },
                 ..task
             });
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, sample::NOW);
@@ -154,7 +154,7 @@ fn a_task_that_is_stopping_still_takes_its_room() {
     setup.web.needs.reserved.memory = 2 * GIB;
     let stopping = Task {
         desired: TaskState::Shutdown,
-        reserved: Some(Box::new(Resources { memory: 3 * GIB, ..Resources::default() })),
+        reserved: Some(std::sync::Arc::new(Resources { memory: 3 * GIB, ..Resources::default() })),
         ..sample::task("old", &setup.other, "a", TaskState::Running, 60)
     };
     setup.tasks.push(stopping);
@@ -187,7 +187,7 @@ fn what_helps() {
             &|setup| {
                 setup.web.needs.reserved.memory = 7 * GIB / 2;
                 let mut task = sample::task("proxy", &setup.other, "a", TaskState::Running, 60);
-                task.reserved = Some(Box::new(Resources { memory: GIB, ..Resources::default() }));
+                task.reserved = Some(std::sync::Arc::new(Resources { memory: GIB, ..Resources::default() }));
                 setup.tasks.push(task);
             },
             format!("free 512 MiB of memory on a (proxy reserves 1 GiB of memory there), or lower what the service reserves, which restarts its tasks | {update} --reserve-memory SIZE web"),

@@ -31,7 +31,7 @@ fn world(services: &[(Service, &[&str])]) -> World {
     for (service, on) in services {
         let task = |(slot, node): (u64, &&str)| Task {
             slot: (service.mode != ServiceMode::Global).then_some(slot),
-            reserved: Some(Box::new(service.needs.reserved.clone())),
+            reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
             desired: if service.mode.is_job() { TaskState::Complete } else { TaskState::Running },
             ..sample::task(&format!("{}-{slot}", service.name), service, node, TaskState::Running, 60)
         };
@@ -67,7 +67,7 @@ fn edit(world: &mut World, service: &Service, change: impl Fn(&mut Vec<Task>)) {
 
 #[test]
 fn each_fate() {
-    let limit = |attempts| Some(Box::new(RestartLimit { attempts, window: std::time::Duration::ZERO }));
+    let limit = |attempts| Some(std::sync::Arc::new(RestartLimit { attempts, window: std::time::Duration::ZERO }));
     let heavy = |service: &mut Service| service.needs.reserved.memory = 3 * GB;
     let services = [
         (service("web", 2, |_| ()), &["a", "b"][..]),
@@ -89,7 +89,7 @@ fn each_fate() {
         tasks[0].restart_limit = limit(1);
         tasks.push(Task { id: "old".into(), ..sample::task("old", named("used-up"), "b", TaskState::Shutdown, 900) });
     });
-    edit(&mut world, named("rolling"), |tasks| "r/a:1".clone_into(&mut tasks[0].image));
+    edit(&mut world, named("rolling"), |tasks| tasks[0].image = "r/a:1".into());
     crash_loop(&mut world, named("crashing"), true);
     let draft = planned(&world, &["a"], NodeAction::Drain);
     assert_eq!(draft.wants, [].into());
@@ -189,7 +189,8 @@ fn what_makes_a_drain_stale() {
     edit(&mut world, &web, |tasks| tasks[0].id = "successor".into());
     assert_eq!(moved(&before, &planned(&world, &["a"], NodeAction::Drain).plan, &world), None);
     edit(&mut world, &web, |tasks| {
-        tasks[0].restart_limit = Some(Box::new(RestartLimit { attempts: 0, window: std::time::Duration::ZERO }));
+        tasks[0].restart_limit =
+            Some(std::sync::Arc::new(RestartLimit { attempts: 0, window: std::time::Duration::ZERO }));
     });
     let now = planned(&world, &["a"], NodeAction::Drain).plan;
     assert_eq!(moved(&before, &now, &world).as_deref(), Some("a drain of a would do something else to its tasks now"));
@@ -225,7 +226,7 @@ fn unread_histories_are_asked_for_where_they_decide() {
     let mut fresh = world(&[]);
     fresh.apply(Observation::Services(vec![web.clone(), limited.clone(), job.clone()]), sample::NOW);
     let mut tasks = [&web, &limited].map(|service| known.tasks(&service.id)[0].clone()).to_vec();
-    tasks[1].restart_limit = Some(Box::new(RestartLimit { attempts: 3, window: std::time::Duration::ZERO }));
+    tasks[1].restart_limit = Some(std::sync::Arc::new(RestartLimit { attempts: 3, window: std::time::Duration::ZERO }));
     fresh.apply(Observation::Running { of: None, tasks }, sample::NOW);
     let wants = planned(&fresh, &["a"], NodeAction::Drain).wants;
     assert_eq!(wants, [&limited, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());

@@ -253,7 +253,7 @@ pub(super) fn matches_target(task: &Task, service: &Service, target: &EditableFi
 pub(super) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
     let same_force = number(task.places.force.value.as_ref()) == number(target.force.value.as_ref());
     let same_rest = match (&task.rest, &service.template) {
-        (Some(task), template) => task == template,
+        (Some(task), template) => **task == *template,
         (None, _) => true,
     };
     task.image == target.image && same_force && same_rest

@@ -260,27 +260,26 @@ impl<'a> HealthInput<'a> {
     /// had come up. Tasks that end within `LIVED` count as failures only; they count as a loop
     /// once a new task runs, until it has outlived them, or at any time while the rollout `is_paused`.
     fn loops(&self, is_paused: bool) -> Option<HealthState> {
-        let mut slots: BTreeMap<TaskSlotKey<'_>, SlotEnds> = BTreeMap::new();
-        for task in self.tasks {
+        self.slots.iter().filter_map(|tasks| self.slot_loop(tasks, is_paused)).min()
+    }
+
+    fn slot_loop(&self, tasks: &[&Task], is_paused: bool) -> Option<HealthState> {
+        let mut ends = SlotEnds::default();
+        for task in tasks {
             let ended = task.state == TaskState::Failed
                 || (task.state == TaskState::Complete && self.service.restart == RestartCondition::Any);
             let (Some(created), Some(since)) = (task.created, task.since) else { continue };
             if !ended || self.now.since(since) >= LOOP_WINDOW || !self.is_current(task) {
                 continue;
             }
-            let ends = slots.entry(self.slot(task)).or_default();
             ends.after_a_while += u32::from(since.since(created) >= LIVED);
             ends.all += 1;
             ends.has_failure |= task.state == TaskState::Failed;
         }
-        let young = |task: &&Task| task.since.is_some_and(|since| self.now.since(since) < RECOVERED);
-        let up = self.wanted().filter(|task| self.is_running(task)).filter(young);
-        let up: Vec<_> = up.map(|task| self.slot(task)).collect();
-        let loops = |(slot, ends): &(&TaskSlotKey<'_>, &SlotEnds)| {
-            ends.after_a_while >= 2 || (ends.all >= 2 && (is_paused || up.contains(slot)))
-        };
-        let state = |ends: &SlotEnds| if ends.has_failure { HealthState::CrashLoop } else { HealthState::Restarting };
-        slots.iter().filter(loops).map(|(_, ends)| state(ends)).min()
+        let is_young = |task: &Task| task.since.is_some_and(|since| self.now.since(since) < RECOVERED);
+        let is_up = |task: &&Task| task.desired == TaskState::Running && self.is_running(task) && is_young(task);
+        let loops = ends.after_a_while >= 2 || (ends.all >= 2 && (is_paused || tasks.iter().any(is_up)));
+        loops.then_some(if ends.has_failure { HealthState::CrashLoop } else { HealthState::Restarting })
     }
 
     fn slot<'t>(&self, task: &'t Task) -> TaskSlotKey<'t> {
@@ -323,10 +322,10 @@ impl<'a> HealthInput<'a> {
         }
         let Some(newest) = newest else { return self.used_up_restarts().filter(|_| fails) };
         Some(TaskError {
-            text: newest.error.clone(),
+            text: newest.error.to_string(),
             node: newest.node.clone(),
             at: newest.since,
-            image: newest.image.clone(),
+            image: newest.image.to_string(),
         })
     }
 
@@ -340,7 +339,7 @@ impl<'a> HealthInput<'a> {
         let waiting = self.wanted().filter(|task| !self.is_running(task) && !task.state.is_over());
         let task = waiting.max_by_key(|task| (!task.error.is_empty(), task.created))?;
         if !task.error.is_empty() {
-            return Some(task.error.clone());
+            return Some(task.error.to_string());
         }
         let word = match task.state {
             TaskState::Preparing => "the node pulls or prepares the image",

@@ -12,6 +12,7 @@ mod revisions;
 mod spec_difference;
 mod spec_names;
 mod storage;
+mod task;
 mod task_outcome;
 mod task_slots;
 mod tasks_ended_by_scaling;
@@ -33,13 +34,13 @@ pub(crate) use placement::{admits, admitted_platforms, compared_value, impossibl
 pub use spec_difference::{SpecDifference, join_paths};
 pub use spec_names::{NameList, SpecNames};
 pub use storage::{WritableMount, database_storage};
+pub use task::{RestartLimit, Task};
 pub use task_outcome::is_about_image;
 pub use task_slots::share_slot;
 pub(crate) use task_slots::tasks_by_slot;
 pub(crate) use tasks_ended_by_scaling::scale_down;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -349,49 +350,3 @@ pub enum RollbackOrigin {
 pub(crate) const SETTLED: Duration = Duration::from_secs(10);
 /// The run time from which a run outweighs failures of the same image.
 pub(crate) const LONG_RUN: Duration = Duration::from_secs(300);
-
-/// The limit of the replacements of a task that ends or is stopped with its node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RestartLimit {
-    /// The most replacements in one slot; 0 for the restart condition `none`.
-    pub attempts: u64,
-    /// The period in which they are counted; zero for all of them.
-    pub window: Duration,
-}
-
-/// One task of a service, from `/tasks`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Task {
-    /// The task's id.
-    pub id: String,
-    /// The id of its service.
-    pub service: String,
-    /// The slot number among the service's replicas; `None` for global services.
-    pub slot: Option<u64>,
-    /// The id of its node; `None` until it is assigned to one.
-    pub node: Option<String>,
-    /// The image reference in the task's spec.
-    pub image: String,
-    /// The editable fields in the task's spec, shared by the tasks of one template; `update` is `None`.
-    pub places: Arc<EditableFields>,
-    /// The resources that it reserves on its node; `None` for none.
-    pub reserved: Option<Box<Resources>>,
-    /// The limit of its replacements; `None` if it is always replaced.
-    pub restart_limit: Option<Box<RestartLimit>>,
-    /// The hash of the rest of its template; `None` unless the service's task history was read.
-    pub rest: Option<UntouchedHash>,
-    /// The state that the task is in.
-    pub state: TaskState,
-    /// The state that the swarm wants the task to be in.
-    pub desired: TaskState,
-    /// The engine's message about the state.
-    pub message: String,
-    /// The engine's error; empty if there is none.
-    pub error: String,
-    /// The exit code of the container, once it ended.
-    pub exit_code: Option<i64>,
-    /// The time of creation, by the engine's clock.
-    pub created: Option<Time>,
-    /// The time at which the task entered its state.
-    pub since: Option<Time>,
-}

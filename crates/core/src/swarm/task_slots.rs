@@ -1,6 +1,6 @@
 //! The series of tasks that replace each other: the slots of a replicated service, the nodes of a global one.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
 
 use super::{Service, ServiceMode, Task};
 use crate::shared_code::SharedSort as _;
@@ -21,13 +21,7 @@ pub fn share_slot(service: &Service, one: &Task, other: &Task) -> bool {
 
 /// Returns the tasks of each slot of a service, newest first.
 pub(crate) fn tasks_by_slot<'t>(service: &Service, tasks: &'t [Task]) -> Vec<Vec<&'t Task>> {
-    let mut slots: BTreeMap<TaskSlotKey<'t>, Vec<&Task>> = BTreeMap::new();
-    for task in tasks {
-        slots.entry(slot_key(service, task)).or_default().push(task);
-    }
-    let mut slots: Vec<_> = slots.into_values().collect();
-    for tasks in &mut slots {
-        tasks.shared_sort_by_key(|task| std::cmp::Reverse(task.created));
-    }
-    slots
+    let mut tasks: Vec<&Task> = tasks.iter().collect();
+    tasks.shared_sort_by_key(|task| (slot_key(service, task), Reverse(task.created)));
+    tasks.chunk_by(|one, other| share_slot(service, one, other)).map(<[_]>::to_vec).collect()
 }

@@ -2,6 +2,7 @@
 //! history.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use crate::swarm::{CrashCount, Service, Task, has_crashed, tasks_by_slot};
 use crate::time::Time;
@@ -18,15 +19,20 @@ pub(super) struct SeenCrashes(BTreeMap<String, ServiceCrashes>);
 /// The crashes of one service, whatever image its tasks had: an update or a rollback takes none of them back.
 #[derive(Clone, Debug, Default)]
 struct ServiceCrashes {
-    /// The tasks of the newest history.
-    known: BTreeSet<String>,
+    /// The tasks of the newest history, by their [`fingerprint`].
+    known: BTreeSet<u64>,
     /// The crashed tasks that are counted, each with the minute when it was last in the history. While an engine starts, its
     /// tasks can be missing there for a moment.
-    counted: BTreeMap<String, i64>,
+    counted: BTreeMap<u64, i64>,
     /// The number of crashes in each minute since the epoch.
     by_minute: BTreeMap<i64, u64>,
     /// The time since which no crash can be missing.
     complete_since: Time,
+}
+
+/// Returns a hash of a task's id, which takes a ninth of its memory.
+fn fingerprint(task: &Task) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(&task.id)
 }
 
 impl SeenCrashes {
@@ -39,17 +45,17 @@ impl SeenCrashes {
         let seen = self.0.entry(service.id.clone()).or_default();
         for tasks in tasks_by_slot(service, tasks) {
             // The engine removes the oldest first: if one that was known is still there, no newer one is missing.
-            let is_whole = tasks.iter().any(|task| seen.known.contains(&task.id));
+            let is_whole = tasks.iter().any(|task| seen.known.contains(&fingerprint(task)));
             let oldest = tasks.iter().filter_map(|task| task.created).min().filter(|_| !is_whole);
             seen.complete_since = seen.complete_since.max(oldest.unwrap_or_default());
         }
-        for crash in crashes.iter().filter(|crash| !seen.counted.contains_key(&crash.id)) {
+        for crash in crashes.iter().filter(|crash| !seen.counted.contains_key(&fingerprint(crash))) {
             let at = crash.since.or(crash.created).unwrap_or(now);
             *seen.by_minute.entry(at.0 / MINUTE).or_default() += 1;
         }
-        seen.counted.extend(crashes.into_iter().map(|crash| (crash.id.clone(), now.0 / MINUTE)));
+        seen.counted.extend(crashes.into_iter().map(|crash| (fingerprint(crash), now.0 / MINUTE)));
         seen.counted.retain(|_, minute| *minute >= now.0 / MINUTE - KEPT);
-        seen.known = tasks.iter().map(|task| task.id.clone()).collect();
+        seen.known = tasks.iter().map(fingerprint).collect();
         seen.by_minute.retain(|minute, _| *minute >= (now.0 - HOUR) / MINUTE);
         if seen.by_minute.is_empty() && seen.counted.is_empty() {
             self.forget(&service.id);

@@ -40,8 +40,8 @@ fn tasks(capture: &PendingCapture, service: &Service, nodes: &[Node]) -> Vec<Tas
     let global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
     let task = |name: &str, nth: usize, node: Option<&Node>, state, error: &str| Task {
         node: node.map(|node| node.id.clone()),
-        reserved: Some(Box::new(service.needs.reserved.clone())),
-        error: error.to_owned(),
+        reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
+        error: error.into(),
         desired: if service.mode.is_job() { TaskState::Complete } else { TaskState::Running },
         ..sample::task(&format!("{name}-{nth}"), service, "", state, 5)
     };

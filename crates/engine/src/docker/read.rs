@@ -1,9 +1,7 @@
 //! The read calls for nodes, services, tasks and the engine's info, in the core's types.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
-use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, from_slice};
 
@@ -12,8 +10,7 @@ use super::error::DockerError;
 use super::json_decoder::{self, TaskDecoder};
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::SharedSort as _;
-use pinnace_core::swarm::{Node, Service, Task};
-use pinnace_core::time::Time;
+use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::world::EngineInfo;
 
 /// The tasks to list.
@@ -118,11 +115,12 @@ impl Docker {
         };
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
         let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
-        let entries = newest_of_slots(entries(what, &body)?);
-        Ok(readable(what, entries, |raw| {
+        let mut tasks = readable(what, entries(what, &body)?, |raw| {
             let task = decoder.read(raw)?;
             Some(Task { created: self.local(task.created), since: self.local(task.since), ..task })
-        }))
+        });
+        keep_newest_of_slots(&mut tasks.items);
+        Ok(tasks)
     }
 
     /// Reads the engine's info.
@@ -192,31 +190,25 @@ pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) ->
     ApiListing { items, unreadable: odd }
 }
 
-/// Returns the tasks without the older ones of slots that have very many. The engine keeps five a slot, unless it was
-/// told to keep more.
-fn newest_of_slots(entries: Vec<&RawValue>) -> Vec<&RawValue> {
-    if entries.len() < MANY {
-        return entries;
+/// Drops the older tasks of slots that have very many. The engine keeps five a slot, unless it is set to keep more.
+///
+/// A long list is left sorted by slot, the newest first: that spares the console most of the work of its own sorts.
+fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
+    let all = tasks.len();
+    if all < MANY {
+        return;
     }
-    let all = entries.len();
-    let mut slots: BTreeMap<TaskSlot<'_>, Vec<RankedTask<'_>>> = BTreeMap::new();
-    for raw in entries {
-        let head: TaskHead<'_> = serde_json::from_str(raw.get()).unwrap_or_default();
-        let node = if head.slot.is_none() { head.node } else { None };
-        let created = head.created.and_then(Time::parse);
-        let is_wanted = head.desired == Some("running");
-        slots.entry((head.service, head.slot, node)).or_default().push((is_wanted, created, raw));
+    // With start-first, the old task still runs while its successors fail.
+    let rank = |task: &Task| Reverse((task.desired == TaskState::Running, task.created));
+    tasks.shared_sort_by(|one, other| slot_of(one).cmp(&slot_of(other)).then_with(|| rank(one).cmp(&rank(other))));
+    let mut count = 1;
+    tasks.dedup_by(|task, kept| {
+        count = if slot_of(task) == slot_of(kept) { count + 1 } else { 1 };
+        count > KEPT
+    });
+    if tasks.len() < all {
+        tracing::warn!(all, kept = tasks.len(), "older tasks of slots with very many were left out");
     }
-    for tasks in slots.values_mut().filter(|tasks| tasks.len() > KEPT) {
-        // With start-first, the old task still runs while its successors fail.
-        tasks.shared_sort_by_key(|(is_wanted, created, _)| Reverse((*is_wanted, *created)));
-        tasks.truncate(KEPT);
-    }
-    let kept: Vec<_> = slots.into_values().flatten().map(|(.., raw)| raw).collect();
-    if kept.len() < all {
-        tracing::warn!(all, kept = kept.len(), "older tasks of slots with very many were left out");
-    }
-    kept
 }
 
 /// The number of tasks from which a list is looked through for such slots.
@@ -224,24 +216,9 @@ const MANY: usize = 2000;
 /// The most tasks of one slot that are kept then.
 const KEPT: usize = 50;
 
-/// A task of a list, with what decides whether it is kept: whether it is wanted, and the time of its creation.
-type RankedTask<'a> = (bool, Option<Time>, &'a RawValue);
-
-/// What tasks have in common that replace each other: a service, and a slot or, for a global service, a node.
-type TaskSlot<'a> = (Option<&'a str>, Option<u64>, Option<&'a str>);
-
-#[derive(Default, Deserialize)]
-struct TaskHead<'a> {
-    #[serde(rename = "ServiceID", borrow, default)]
-    service: Option<&'a str>,
-    #[serde(rename = "Slot", default)]
-    slot: Option<u64>,
-    #[serde(rename = "NodeID", borrow, default)]
-    node: Option<&'a str>,
-    #[serde(rename = "CreatedAt", borrow, default)]
-    created: Option<&'a str>,
-    #[serde(rename = "DesiredState", borrow, default)]
-    desired: Option<&'a str>,
+/// Returns what tasks have in common that replace each other: a service, and a slot or, for a global service, a node.
+fn slot_of(task: &Task) -> (&str, Option<u64>, Option<&str>) {
+    (&task.service, task.slot, task.node.as_deref().filter(|_| task.slot.is_none()))
 }
 
 #[cfg(test)]
@@ -355,9 +332,9 @@ mod tests {
         all.push(task(7, r#""Slot":2"#));
         all.push(task(8, r#""NodeID":"n""#));
         let body = format!("[{}]", all.join(","));
-        let kept = newest_of_slots(entries("x", body.as_bytes()).unwrap());
-        let ids: Vec<_> =
-            readable("x", kept, |raw| TaskDecoder::new(false).read(raw)).items.into_iter().map(|one| one.id).collect();
+        let mut tasks = listing("x", body.as_bytes(), |raw| TaskDecoder::new(false).read(raw)).unwrap().items;
+        keep_newest_of_slots(&mut tasks);
+        let ids: Vec<_> = tasks.into_iter().map(|one| one.id).collect();
         let newest = (2951..3000).rev().map(|at| at.to_string());
         let wanted = ["8", "9"].map(str::to_owned).into_iter().chain(newest).chain(["7".to_owned()]);
         assert_eq!(ids, wanted.collect::<Vec<_>>());

@@ -283,7 +283,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             start(CallKind::OnNode, calls::on_node(docker(), id));
         }
         if free(CallKind::Histories) && !due.histories.is_empty() {
-            start(CallKind::Histories, calls::histories(docker(), some_of(&mut due.histories, SLICE)));
+            start(CallKind::Histories, calls::histories(docker(), self.notes.next_histories(&mut due.histories)));
         }
         for (kind, call) in starts {
             self.begin(kind, call);

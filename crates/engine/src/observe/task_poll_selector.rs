@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
+use super::SLICE;
 use crate::docker::KnownServices;
 use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
@@ -13,6 +14,8 @@ use pinnace_core::time::Time;
 const LATER: Duration = Duration::from_secs(3);
 /// The number of tasks above which they are listed in slices of about this size.
 const MOST_TASKS: u64 = 2000;
+/// The number of slots from which no further service joins a list of histories: the engine keeps five tasks a slot.
+const MOST_SLOTS: u64 = MOST_TASKS / 5;
 /// The most services in a slice, because all of them are in the request's URL.
 const MOST_SERVICES: usize = 400;
 /// The most histories that each list of tasks leads to, of services that are still short of tasks and not in view.
@@ -213,6 +216,20 @@ impl TaskPollSelector {
         }
         wanted.extend(short);
         wanted
+    }
+
+    /// Takes the services whose histories to read next out of those that are due. Those in view come first: in an outage,
+    /// thousands wait.
+    pub(super) fn next_histories(&self, due: &mut BTreeSet<String>) -> Vec<String> {
+        let (mut next, mut slots, mut in_view) = (Vec::new(), 0, self.in_view.iter());
+        while next.len() < SLICE
+            && slots < MOST_SLOTS
+            && let Some(id) = in_view.find_map(|id| due.take(id)).or_else(|| due.pop_first())
+        {
+            slots = self.services.get(&id).map_or(1, |noted| noted.desired).saturating_add(slots);
+            next.push(id);
+        }
+        next
     }
 
     /// Records the history of a service.

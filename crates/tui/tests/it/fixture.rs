@@ -146,15 +146,15 @@ impl One {
             service: self.service.id.clone(),
             slot: Some(slot),
             node: (!node.is_empty()).then(|| format!("{node}-id")),
-            image: self.service.image().to_owned(),
+            image: self.service.image().into(),
             places: self.service.places.clone().into(),
-            reserved: Some(Box::new(self.service.needs.reserved.clone())),
+            reserved: Some(std::sync::Arc::new(self.service.needs.reserved.clone())),
             restart_limit: None,
             rest: None,
-            message: if state == TaskState::Shutdown { "shutdown".into() } else { String::new() },
+            message: if state == TaskState::Shutdown { "shutdown".into() } else { "".into() },
             state,
             desired: if over { TaskState::Shutdown } else { TaskState::Running },
-            error: error.to_owned(),
+            error: error.into(),
             exit_code: None,
             created: ago(seconds + 2),
             since: ago(seconds),
@@ -173,7 +173,7 @@ impl One {
         self.service.updated = ago(seconds);
         self = self.task(node, TaskState::Shutdown, seconds, "");
         if let Some(old) = self.tasks.last_mut() {
-            image.clone_into(&mut old.image);
+            old.image = image.into();
             old.places = places(image).into();
             old.created = ago(seconds + 86_400);
             old.exit_code = Some(0);

@@ -82,6 +82,7 @@ impl Someone {
         let policy = ConnectionPolicy {
             insecure: vec![HUB.to_owned()],
             with_tls: None,
+            cache: None,
             limits: RegistryLimits::default(),
             user_agent: String::new(),
         };

@@ -123,7 +123,7 @@ impl CrashSeries {
 /// service is now.
 pub(super) fn is_current(service: &Service, task: &Task) -> bool {
     task.image == service.image()
-        && task.rest.as_ref().is_none_or(|rest| *rest == service.template)
+        && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
         && forced(&task.places) == forced(&service.places)
 }
 
@@ -197,7 +197,7 @@ impl HealthInput<'_> {
             within: last.since(first),
             every: interval(places.into_values()),
             exits,
-            error: newest.error.clone(),
+            error: newest.error.to_string(),
             memory_limit: self.service.memory_limit,
             last_hour: CrashCount { count, is_complete: false },
         })
@@ -217,7 +217,7 @@ mod tests {
             slot: Some(*slot),
             desired: TaskState::Shutdown,
             exit_code: Some(*exit),
-            error: if error.is_empty() { format!("task: non-zero exit ({exit})") } else { error.to_owned() },
+            error: if error.is_empty() { format!("task: non-zero exit ({exit})").into() } else { error.into() },
             created: Some(Time(sample::NOW.0 - (ago + 20) * 1000)),
             ..sample::task(&at.to_string(), service, "a", TaskState::Failed, *ago)
         };
@@ -291,7 +291,7 @@ mod tests {
             desired: TaskState::Shutdown,
             ..sample::task(&ago.to_string(), service, "a", TaskState::Failed, ago)
         };
-        let template = Task { rest: Some(crate::swarm::UntouchedHash("other".into())), ..crash(&service, 30) };
+        let template = Task { rest: Some(crate::swarm::UntouchedHash("other".into()).into()), ..crash(&service, 30) };
         let tasks = [crash(&before, 50), template, crash(&service, 10)];
         let health = assess(&service, &tasks, &BTreeMap::new(), sample::NOW);
         assert_eq!(health.crashes.unwrap().count, 1);

@@ -37,7 +37,7 @@ impl HealthInput<'_> {
             text: format!("ended with exit code 0, and used up its {} {restarts}{within}", limit.attempts),
             node: task.node.clone(),
             at: task.since,
-            image: task.image.clone(),
+            image: task.image.to_string(),
         })
     }
 
@@ -113,7 +113,8 @@ mod tests {
     fn a_service_that_used_up_its_restarts_fails_whatever_the_exit_code() {
         let limited = |mode, window, ran, ago: i64| {
             let service = Service { mode, desired: Some(0), ..sample::service("cron", "r/cron:1") };
-            let limit = Some(Box::new(RestartLimit { attempts: 1, window: std::time::Duration::from_secs(window) }));
+            let limit =
+                Some(std::sync::Arc::new(RestartLimit { attempts: 1, window: std::time::Duration::from_secs(window) }));
             let tasks =
                 [ago + ran + 1, ago].map(|ago| Task { restart_limit: limit.clone(), ..exit(&service, ran, ago) });
             let health = health(&service, &tasks);

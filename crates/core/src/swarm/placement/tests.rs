@@ -38,7 +38,7 @@ fn the_first_filter_that_refuses_is_named() {
     node.availability = Availability::Drain;
     let other = Service { id: "other-id".into(), ..demanding() };
     let mut task = sample::task("t1", &other, "a", TaskState::Running, 60);
-    task.reserved = Some(Box::new(other.needs.reserved.clone()));
+    task.reserved = Some(std::sync::Arc::new(other.needs.reserved.clone()));
     let mut service = demanding();
     service.needs.plugins.push(("Volume".into(), "rexray".into()));
     service.constraints = vec!["node.role==manager".into(), "node.labels.disk==ssd".into()];
@@ -68,7 +68,7 @@ fn a_service_frees_its_own_place_only_if_its_task_leaves() {
     let service = demanding();
     let places = &service.places;
     let mut task = sample::task("t1", &service, "a", TaskState::Running, 60);
-    task.reserved = Some(Box::new(service.needs.reserved.clone()));
+    task.reserved = Some(std::sync::Arc::new(service.needs.reserved.clone()));
     let tasks = [task.clone()];
     let loads = NodeLoads::new([(&service, &tasks[..])].into_iter());
     let short = Refusal::Resources(vec![Shortage { kind: ResourceKind::Memory, by: 1 << 30 }]);

@@ -1,14 +1,16 @@
 //! Reads tasks. A swarm has many, and those of a service share their template.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use arcstr::ArcStr;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::super::clock_offset::entered;
-use super::{exact, placement_inputs};
+use super::placement_inputs;
 use crate::docker::spec_fields;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, UntouchedHash};
@@ -25,46 +27,62 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
     Value::deserialize(deserializer).map(Some)
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct TaskJson<'a> {
-    #[serde(rename = "ID")]
-    id: String,
-    #[serde(rename = "ServiceID", default)]
-    service: String,
-    #[serde(default, deserialize_with = "maybe")]
-    slot: Option<u64>,
-    #[serde(rename = "NodeID", default, deserialize_with = "maybe")]
-    node: Option<String>,
-    #[serde(default, deserialize_with = "maybe")]
-    created_at: Option<String>,
-    #[serde(default, deserialize_with = "maybe")]
-    updated_at: Option<String>,
-    #[serde(borrow, default)]
-    spec: Option<&'a RawValue>,
-    #[serde(default, deserialize_with = "maybe")]
-    status: Option<TaskStatusJson>,
-    #[serde(default, deserialize_with = "maybe")]
-    desired_state: Option<String>,
+/// A member of any type, read when it is used: null, absence and a value of another type are all the same.
+#[derive(Clone, Copy, Default, Deserialize)]
+struct LenientMember<'a>(#[serde(borrow)] Option<&'a RawValue>);
+
+impl<'a> LenientMember<'a> {
+    fn read<T: Deserialize<'a>>(self) -> Option<T> {
+        serde_json::from_str(self.0?.get()).ok()
+    }
+
+    /// Returns it as a text, which is copied only if it has escapes; empty if it is none.
+    fn text(self) -> Cow<'a, str> {
+        let Some(raw) = self.0.map(RawValue::get) else { return Cow::Borrowed("") };
+        match raw.as_bytes() {
+            [b'"', inner @ .., b'"'] if !inner.contains(&b'\\') => Cow::Borrowed(&raw[1..=inner.len()]),
+            _ => Cow::Owned(self.read().unwrap_or_default()),
+        }
+    }
+
+    fn time(self) -> Option<Time> {
+        Time::parse(&self.text())
+    }
 }
 
 #[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct TaskStatusJson {
-    #[serde(deserialize_with = "maybe_owned")]
-    timestamp: Option<String>,
-    #[serde(deserialize_with = "maybe_owned")]
-    state: Option<String>,
-    #[serde(deserialize_with = "maybe_owned")]
-    message: Option<String>,
-    #[serde(deserialize_with = "maybe_owned")]
-    err: Option<String>,
-    container_status: Option<Value>,
+#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a"))]
+struct TaskJson<'a> {
+    #[serde(rename = "ID")]
+    id: Option<String>,
+    #[serde(rename = "ServiceID")]
+    service: String,
+    slot: LenientMember<'a>,
+    #[serde(rename = "NodeID")]
+    node: LenientMember<'a>,
+    created_at: LenientMember<'a>,
+    updated_at: LenientMember<'a>,
+    spec: LenientMember<'a>,
+    status: LenientMember<'a>,
+    desired_state: LenientMember<'a>,
 }
 
-/// Deserializes an optional text like [`maybe`].
-fn maybe_owned<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    maybe(deserializer)
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a"))]
+struct TaskStatusJson<'a> {
+    timestamp: LenientMember<'a>,
+    state: LenientMember<'a>,
+    message: LenientMember<'a>,
+    err: LenientMember<'a>,
+    container_status: LenientMember<'a>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default, bound(deserialize = "'de: 'a"))]
+struct ContainerStatusJson<'a> {
+    #[serde(rename = "ContainerID")]
+    id: LenientMember<'a>,
+    exit_code: LenientMember<'a>,
 }
 
 #[derive(Default, Deserialize)]
@@ -94,15 +112,18 @@ pub(in crate::docker) struct TaskDecoder<'a> {
     with_rest: bool,
     /// The templates by their text.
     templates: HashMap<&'a str, TaskTemplate>,
+    /// The messages and errors by their JSON.
+    texts: HashMap<&'a str, ArcStr>,
 }
 
 /// What a task's template says.
 #[derive(Clone)]
 struct TaskTemplate {
+    image: ArcStr,
     places: Arc<EditableFields>,
-    reserved: Option<Box<Resources>>,
-    restart_limit: Option<Box<RestartLimit>>,
-    rest: Option<UntouchedHash>,
+    reserved: Option<Arc<Resources>>,
+    restart_limit: Option<Arc<RestartLimit>>,
+    rest: Option<Arc<UntouchedHash>>,
 }
 
 impl TaskTemplate {
@@ -111,10 +132,11 @@ impl TaskTemplate {
         let rest = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
         let image = spec.container_spec.and_then(|container| container.image).unwrap_or_default();
         Self {
+            image: image.as_str().into(),
             places: Arc::new(spec_fields::places_of(image, spec.placement, spec.force_update)),
-            reserved: placement_inputs::reserved(&spec.resources).map(Box::new),
-            restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Box::new),
-            rest: rest.map(|mut spec| spec_fields::template_hash(&mut spec)),
+            reserved: placement_inputs::reserved(&spec.resources).map(Arc::new),
+            restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Arc::new),
+            rest: rest.map(|mut spec| Arc::new(spec_fields::template_hash(&mut spec))),
         }
     }
 }
@@ -122,43 +144,44 @@ impl TaskTemplate {
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
     pub(in crate::docker) fn new(with_rest: bool) -> Self {
-        Self { with_rest, templates: HashMap::new() }
+        Self { with_rest, templates: HashMap::new(), texts: HashMap::new() }
     }
 
     /// Reads a task; `None` if it is unreadable.
     pub(in crate::docker) fn read(&mut self, raw: &'a RawValue) -> Option<Task> {
         let body: TaskJson<'a> = serde_json::from_str(raw.get()).ok()?;
-        let text = body.spec.map_or("null", RawValue::get);
+        let text = body.spec.0.map_or("null", RawValue::get);
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
-        let TaskTemplate { places, reserved, restart_limit, rest } = template.clone();
-        let status = body.status.unwrap_or_default();
-        let container = status.container_status.unwrap_or_default();
-        let cleaned = |text: Option<String>| text.map(|text| clean(&text)).unwrap_or_default();
-        let state = TaskState::from(cleaned(status.state));
-        let time = |text: Option<String>| text.as_deref().and_then(Time::parse);
-        let created = time(body.created_at);
-        let since = entered(&state, time(status.timestamp), created, time(body.updated_at));
+        let TaskTemplate { image, places, reserved, restart_limit, rest } = template.clone();
+        let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
+        let state = TaskState::from(clean(&status.state.text()));
+        let container: Option<ContainerStatusJson<'a>> =
+            state.is_over().then(|| status.container_status.read()).flatten();
+        let created = body.created_at.time();
         Some(Task {
-            id: body.id,
+            id: body.id?,
             service: body.service,
-            slot: body.slot.filter(|slot| *slot > 0),
-            node: body.node.filter(|node| !node.is_empty()),
-            image: places.image.clone(),
+            slot: body.slot.read().filter(|slot| *slot > 0),
+            node: Some(body.node.text().into_owned()).filter(|node| !node.is_empty()),
+            image,
             places,
             reserved,
             restart_limit,
             rest,
-            desired: TaskState::from(cleaned(body.desired_state)),
-            message: cleaned(status.message),
-            error: cleaned(status.err),
-            exit_code: container
-                .get("ExitCode")
-                .and_then(Value::as_i64)
-                .filter(|_| state.is_over() && !exact(&container, "/ContainerID").is_empty()),
+            desired: TaskState::from(clean(&body.desired_state.text())),
+            message: self.shared(status.message),
+            error: self.shared(status.err),
+            exit_code: container.filter(|it| !it.id.text().is_empty()).and_then(|it| it.exit_code.read()),
+            since: entered(&state, status.timestamp.time(), created, body.updated_at.time()),
             state,
             created,
-            since,
         })
+    }
+
+    /// Returns a cleaned text that the tasks of this list share.
+    fn shared(&mut self, member: LenientMember<'a>) -> ArcStr {
+        let Some(raw) = member.0 else { return ArcStr::new() };
+        self.texts.entry(raw.get()).or_insert_with(|| clean(&member.text()).into()).clone()
     }
 }
 

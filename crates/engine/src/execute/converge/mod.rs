@@ -345,7 +345,7 @@ impl ChangeRun {
             slot: task.slot,
             node: look.node(task).map(|node| node.hostname.clone()).unwrap_or_default(),
             state: task.state.to_string(),
-            error: task.error.clone(),
+            error: task.error.to_string(),
             since: task.since,
             fresh: watch.is_target(&look, task),
         };

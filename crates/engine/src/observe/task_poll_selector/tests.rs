@@ -144,3 +144,14 @@ fn many_tasks_are_listed_in_slices() {
     }
     assert_eq!(turns, 5);
 }
+
+#[test]
+fn histories_in_view_are_read_first_and_in_lists_of_bounded_size() {
+    let mut notes = TaskPollSelector::default();
+    let failing = |at| Service { running: Some(0), desired: Some(10), ..sample::service(&format!("s{at:03}"), "i:1") };
+    let mut due: BTreeSet<String> = notes.services(&(0..500).map(failing).collect::<Vec<_>>()).into_iter().collect();
+    notes.view(&BTreeSet::from(["healthy-id".to_owned(), "s499-id".to_owned()]));
+    let next = notes.next_histories(&mut due);
+    assert_eq!(next[..2], ["s499-id", "s000-id"]);
+    assert_eq!((next.len(), due.len()), (40, 460));
+}

@@ -36,10 +36,10 @@ pub fn newest_first<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
 }
 
 /// Returns the sort key of a task: its slot, or the node for a task of a global service.
-pub fn place(world: &World, task: &Task) -> (u64, String) {
+pub fn place(world: &World, task: &Task) -> (u64, Option<String>) {
     match task.slot {
-        Some(slot) => (slot, String::new()),
-        None => (0, host(world, task)),
+        Some(slot) => (slot, None),
+        None => (0, Some(host(world, task))),
     }
 }
 
