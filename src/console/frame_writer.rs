@@ -115,14 +115,21 @@ mod tests {
 
     #[test]
     fn what_an_unchanged_frame_writes_is_known() {
-        let (to, frames) = mpsc::channel();
-        let outlet = FrameWriter { gathered: Vec::new(), to, waiting: Arc::default(), flow: Arc::default() };
-        let mut backend = FrameBackend::new(outlet, ColorDepth::True);
-        ratatui::backend::Backend::draw(&mut backend, std::iter::empty()).unwrap();
-        ratatui::backend::Backend::hide_cursor(&mut backend).unwrap();
-        ratatui::backend::Backend::flush(&mut backend).unwrap();
-        for frame in frames.try_iter() {
-            assert!(says_nothing(&frame), "{:?}", String::from_utf8_lossy(&frame));
-        }
+        let written = |frames: usize| {
+            let mut bytes = Vec::new();
+            let viewport = ratatui::Viewport::Fixed(ratatui::layout::Rect::new(0, 0, 20, 2));
+            let backend = FrameBackend::new(&mut bytes, ColorDepth::True);
+            // Its end would show the cursor again.
+            let mut terminal = std::mem::ManuallyDrop::new(
+                ratatui::Terminal::with_options(backend, ratatui::TerminalOptions { viewport }).unwrap(),
+            );
+            for _ in 0..frames {
+                terminal.draw(|frame| frame.render_widget("all healthy", frame.area())).unwrap();
+            }
+            bytes
+        };
+        let (first, both) = (written(1), written(2));
+        assert!(!says_nothing(&first));
+        assert!(says_nothing(&both[first.len()..]), "{:?}", String::from_utf8_lossy(&both));
     }
 }

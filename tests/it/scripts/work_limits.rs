@@ -46,3 +46,20 @@ async fn a_console_that_nobody_uses_asks_twice_a_minute() {
     desk.idle(11).await;
     assert!(operator.calls().len() >= calls.len() + 3, "after a key, tasks are read every 5 s and services every 10 s");
 }
+
+#[tokio::test(start_paused = true)]
+async fn lists_without_news_change_no_cell() {
+    let swarm = healthy(30);
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, SIZE);
+    desk.wait("the services", 10, |text| text.contains("stack-0")).await;
+    desk.idle(30).await;
+    let (then, shown, calls) = (desk.state().now, desk.buffer(), operator.calls().len());
+    desk.idle(30).await;
+    assert!(operator.calls().len() > calls);
+    // Ages and the clock may change.
+    let mut state = desk.state();
+    state.now = then;
+    desk.go_back_to(&state);
+    assert_eq!(desk.buffer(), shown);
+}

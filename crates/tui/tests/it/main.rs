@@ -32,6 +32,8 @@ mod image;
 mod image_picker;
 #[cfg(test)]
 mod in_view;
+#[cfg(test)]
+mod key_cost;
 mod keys;
 #[cfg(test)]
 mod last_lines;

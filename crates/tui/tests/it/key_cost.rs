@@ -1,0 +1,66 @@
+//! What a key and its frame cost, counted in instructions by Valgrind's callgrind, so that a slow machine fails nothing.
+
+use std::process::Command;
+
+use pinnace_core::swarm::TaskState;
+use pinnace_tui::state::State;
+use pinnace_tui::update::{follow_up, is_behind};
+
+use crate::fixture::{self, One, console, press, six_nodes};
+use crate::screens::lines_of;
+
+/// The variable that makes this test the one that is counted: the number of services, and whether they fail.
+const WORLD: &str = "PINNACE_COUNTED_WORLD";
+
+#[inline(never)]
+fn counted_keys(state: &mut State) {
+    for key in ["j", "k"] {
+        press(state, key);
+        assert!(!lines_of(state).is_empty());
+    }
+}
+
+fn press_keys_in(services: usize, are_failing: bool) {
+    let service = |at: usize| {
+        let one = One::new(&format!("s{}_x{at}", at / 10), "r.example/app:1", 1).stack(&format!("s{}", at / 10));
+        if are_failing { one.task("mgr-1", TaskState::Failed, 60, "exit 1") } else { one.up("mgr-1", 3600) }
+    };
+    let mut state = console(120, 40, fixture::seen((1..=services).map(service).collect(), six_nodes(), Vec::new()));
+    press(&mut state, "j j k");
+    while is_behind(&state) {
+        follow_up(&mut state);
+    }
+    counted_keys(&mut state);
+}
+
+/// Runs this test again under callgrind, and returns the instructions of its keys.
+fn instructions(services: usize, are_failing: bool) -> u64 {
+    let counted = Command::new("valgrind")
+        .args(["--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*::counted_keys"])
+        .arg(std::env::current_exe().unwrap())
+        .arg("key_cost::")
+        .env(WORLD, format!("{services} {are_failing}"))
+        .output()
+        .unwrap();
+    let report = String::from_utf8_lossy(&counted.stderr);
+    assert!(counted.status.success(), "{report}");
+    report.lines().find_map(|line| line.split_once("Collected : ")).unwrap().1.parse().unwrap()
+}
+
+#[test]
+fn ten_times_the_services_make_a_key_at_most_a_tenth_dearer() {
+    if let Ok(world) = std::env::var(WORLD) {
+        let (services, failing) = world.split_once(' ').unwrap();
+        return press_keys_in(services.parse().unwrap(), failing.parse().unwrap());
+    }
+    if Command::new("valgrind").arg("--version").output().is_err() {
+        assert!(std::env::var_os("PINNACE_LAB_REQUIRED").is_none(), "valgrind is missing");
+        return println!("left out: valgrind is missing");
+    }
+    for (failing, what) in [(false, "healthy"), (true, "failing")] {
+        // Both have more groups than the screen has lines.
+        let (few, many) = (instructions(400, failing), instructions(4000, failing));
+        println!("{what}: {few} instructions with 400 services, {many} with 4,000");
+        assert!(few > 0 && many <= few + few / 10);
+    }
+}
