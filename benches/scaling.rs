@@ -3,12 +3,16 @@
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 
+use std::hint::black_box;
 use std::time::Instant;
 
+use pinnace_core::journal::ChangeState;
+use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, fold};
 use pinnace_core::plan::{Goal, PlanOptions, plan};
-use pinnace_core::sample;
+use pinnace_core::registry::tags::{CandidateInput, candidates};
 use pinnace_core::swarm::{GroupKey, TaskState};
 use pinnace_core::world::Observation;
+use pinnace_core::{check, pins, sample};
 use pinnace_tui::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 use pinnace_tui::state::State;
@@ -85,8 +89,10 @@ fn steps(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::Er
         ("a key", key),
         ("rows to frame", frame),
         ("a key in the filter", filter),
-        ("plan", planned(size)?),
+        ("fold of a journal", folded(size)?),
+        ("completion of tags", completed(size)),
     ];
+    steps.extend(planned(size)?);
     steps.extend(failing(size)?);
     Ok(steps)
 }
@@ -117,19 +123,57 @@ fn failing(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::
     ])
 }
 
-/// Plans an image for each service of a stack of this size.
-fn planned(size: usize) -> Result<f64, Box<dyn std::error::Error>> {
+/// Checks and plans an image for each service of a stack of this size.
+fn planned(size: usize) -> Result<[(&'static str, f64); 2], Box<dyn std::error::Error>> {
     let all = (0..size).map(|at| healthy(at, "big")).collect();
     let state = fixture::console(200, 60, fixture::seen(all, fixture::six_nodes(), Vec::new()));
     let pins = |at| format!("[service.x{at}]\nimage = \"r.example/app:2\"\n\n");
     let group = GroupKey::parse("stack/big").ok_or("no group")?;
-    let goal = Goal::Pins { group, text: (0..size).map(pins).collect(), set: std::collections::BTreeSet::new() };
+    let text: String = (0..size).map(pins).collect();
+    let goal = Goal::Pins { group: group.clone(), text: text.clone(), set: std::collections::BTreeSet::new() };
     let facts = sample::unanswered(&["r.example/app:1", "r.example/app:2"]);
     let cluster = state.clusters.get(ClusterId::FIRST).ok_or("no cluster")?;
-    Ok(median(|| {
+    let checks = median(|| drop(black_box(check::document(&group, &pins::read(&text), &cluster.world, &facts))));
+    let planning = median(|| {
         let draft = plan(&goal, &PlanOptions::default(), &cluster.world, &facts, NOW);
         assert_eq!(draft.plan.units.len(), size);
-    }))
+    });
+    Ok([("checks", checks), ("plan", planning)])
+}
+
+/// Folds a local log with this many changes.
+fn folded(size: usize) -> Result<f64, Box<dyn std::error::Error>> {
+    let seen = fixture::change("stack/big", 1, ChangeState::Done, 1, &[("big_x", "x", "app:1", "app:2")]);
+    let record =
+        seen.into_iter().find_map(|seen| if let Observation::Record { record, .. } = seen { record } else { None });
+    let record = record.ok_or("no record")?;
+    let change = |at: usize| {
+        let kinds = [
+            LoggedEventKind::Prepare { record: record.clone() },
+            LoggedEventKind::Claimed { seq: at as u64, config: at.to_string() },
+            LoggedEventKind::End { state: ChangeState::Done },
+        ];
+        kinds.map(|kind| LocalEvent::new(NOW, &at.to_string(), &record.plan.group, kind))
+    };
+    let mut logs = vec![(0..size).flat_map(change).collect::<Vec<_>>(); TURNS];
+    Ok(median(|| assert_eq!(fold(logs.pop().unwrap_or_default()).len(), size)))
+}
+
+/// Ranks this many tags of a repository.
+fn completed(size: usize) -> f64 {
+    let names: Vec<String> = (0..size).map(|at| format!("{}.{}.{}", at % 7, at % 31, at)).collect();
+    let facts = sample::unanswered(&[]);
+    let input = CandidateInput {
+        repository: "r.example/app",
+        names: Some(&names),
+        is_cut: false,
+        runs: &[],
+        ran: &[],
+        failed: &[],
+        proposals: &[],
+        facts: &facts,
+    };
+    median(|| assert!(!candidates(&input).is_empty()))
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

@@ -17,15 +17,12 @@ from datetime import UTC, datetime
 from benchmark.figures import OPTIONS, by_turns, duration, row, volume
 from benchmark.parts import first_screen, median_and_p99
 from benchmark.programs import COMPLETE, Console, run
-from benchmark.swarms import Engine, simulated, world
+from benchmark.swarms import FAILS, Engine, simulated, world
 
 ROUND_TRIP = 0.4  # seconds
 RATE = 8000  # bytes in a second: 64 kbit/s
 REPEAT = 1 / 30  # seconds between the repetitions of a held key
 HELD = 30  # repetitions in one direction, which fit on the screen: a key is known by the row that it selects
-# Tasks are restarted twice, so that they are at rest.
-BROKEN = '[[image]]\nref = "r.example:5000/app:broken"\nbehaviour = "exit:1"\n'
-FAILS = 'spec = { TaskTemplate = { RestartPolicy = { Condition = "any", MaxAttempts = 2 } } }\n'
 
 
 class SlowLine:
@@ -111,8 +108,8 @@ class DistantConsole(Console):
 
 def slow_line():
     """Keys over a line of 64 kbit/s with a round trip of 400 ms."""
-    failing = BROKEN + "".join(
-        f'[[service]]\nname = "broken_x{at}"\nimage = "r.example:5000/app:broken"\n{FAILS}' for at in range(10))
+    failing = "".join(
+        f'[[service]]\nname = "broken_x{at}"\n{FAILS}' for at in range(10))
     held, last, single = [], [], []
     with simulated(world(990, more=failing)) as (path, _), DistantConsole(path) as console:
         console.wait(COMPLETE)
@@ -165,7 +162,7 @@ def many_tasks():
     """A service with 5,000 failed tasks, beside one with ten."""
     starts, moves, opens, keys, memory = ([] for _ in range(5))
     for tasks in (10, 5000):
-        more = (f'{BROKEN}[[service]]\nname = "aaa"\nimage = "r.example:5000/app:broken"\nreplicas = {tasks}\n{FAILS}')
+        more = (f'[[service]]\nname = "aaa"\nreplicas = {tasks}\n{FAILS}')
         with simulated(world(100, more=more)) as (path, _):
             starts.append(by_turns({"": lambda: first_screen(path)})[""])
             with Console(path) as console:

@@ -1,5 +1,6 @@
 """The parts that compare pinnace with other programs, and those of many services."""
 import contextlib
+import json
 import os
 import re
 import select
@@ -12,6 +13,8 @@ import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from urllib.parse import quote
 
 from benchmark.figures import OPTIONS, ROOT, by_turns, count_of, duration, number, percentile, ratio_of, row, say, volume
 from benchmark.programs import COMPLETE, SCREEN, Console, Echo, OtherConsole, environment, run
@@ -36,13 +39,16 @@ def measure_start(name, path):
     })
     medians = {side: duration(statistics.median(taken)) for side, taken in times.items()}
     return row(f"Start to first screen, {name}", medians["pinnace"], f"`docker service ls` {medians['docker']}",
-               ratio_of(times["pinnace"], times["docker"]), f"`curl` of the list {medians['curl']}")
+               ratio_of(times["pinnace"], times["docker"]), f"`curl` of the list {medians['curl']}: {number(ratio_of(times['pinnace'], times['curl']))} ×")
 
 
 def measure_traffic(name, path):
-    """The calls and bytes that the first screen takes, beside Docker's command line."""
+    """The calls and bytes that the first screen takes, beside Docker's command line. The event stream is no call, and the first
+    screen does not wait for tasks."""
     def traffic():
-        return f"{count_of(len(proxy.requests), 'call')}, {volume(proxy.bytes)}"
+        calls = [request for request in proxy.requests if "/events" not in request and "/tasks" not in request]
+        tasks = sum("/tasks" in request for request in proxy.requests)
+        return f"{count_of(len(calls), 'call')}{f' and {tasks} for tasks' if tasks else ''}, {volume(proxy.bytes)}"
 
     proxy = Proxy.of_engine(path)
     first_screen(proxy.path)
@@ -79,12 +85,12 @@ def measure_keys(name, path):
 
 
 def worlds():
-    """Simulated swarms of several sizes, in which all services run, or all fail."""
+    """Simulated swarms of several sizes, in which all services run, a third fail, or all fail."""
     groups = [[], [], [], [], []]
     for services in SIZES:
-        for is_healthy in (True, False):
-            name = f"{services:,} {'healthy' if is_healthy else 'failing'} services"
-            with simulated(world(services, is_healthy)) as (path, _):
+        for failing, kind in ((0, "healthy services"), (1, "services, a third failing"), (3, "failing services")):
+            name = f"{services:,} {kind}"
+            with simulated(world(services, failing)) as (path, _):
                 rows = [measure_start(name, path), measure_traffic(name, path), *measure_keys(name, path)]
             for group, one in zip(groups, rows):
                 group.append(one)
@@ -144,8 +150,40 @@ def changes():
                 os.read(events.stdout.fileno(), 1 << 16)
         events.kill()
         events.wait()
+        ends = [task_end(engine, console) for _ in range(3)]
     return [row("A change made elsewhere until its row shows it, 1,000 services", duration(statistics.median(ours)),
-                limit=f"`docker events` {duration(statistics.median(rivals))}")]
+                limit=f"`docker events` {duration(statistics.median(rivals))}"),
+            row("The end of a task, which sends no event, until a row shows it, 1,000 services",
+                f"median {duration(statistics.median(ends))}, longest {duration(max(ends))}")]
+
+
+def task_end(engine, console):
+    """Creates a service whose task fails after some seconds; returns the seconds from then until the console shows its error."""
+    template = {"ContainerSpec": {"Image": "r.example:5000/app:late"}, "RestartPolicy": {"Condition": "any", "Delay": 3600 * 10**9}}
+    service = engine.call("POST", "/services/create", {"Name": "zzz", "TaskTemplate": template, "Mode": {"Replicated": {"Replicas": 1}}})["ID"]
+    console.move()
+    console.wait(rb"exit")
+    shown = time.time()
+    tasks = engine.call("GET", "/tasks?filters=" + quote(json.dumps({"service": [service]})))
+    engine.call("DELETE", f"/services/{service}")
+    console.rest(3)
+    return shown - next(datetime.fromisoformat(task["Status"]["Timestamp"]).timestamp() for task in tasks if task["Status"]["State"] == "failed")
+
+
+def program():
+    """The size of the program, and its start."""
+    times = by_turns({name: lambda name=name: run(name, "--version")[0] for name in (OPTIONS.program, "docker")})
+    ours, rival = times.values()
+    size, docker = os.path.getsize(OPTIONS.program), os.path.getsize(shutil.which("docker"))
+    return [row("The program", f"{size / 1e6:.2f} MB", f"`docker` {volume(docker)}", size / docker),
+            row("`--version`", duration(statistics.median(ours)), f"`docker` {duration(statistics.median(rival))}", ratio_of(ours, rival))]
+
+
+def first_build():
+    """The build for the first command of the README, from nothing but the downloaded crates."""
+    with tempfile.TemporaryDirectory() as target:
+        took, cpu, _ = run("cargo", "build", "--locked", "--manifest-path", os.path.join(ROOT, "Cargo.toml"), CARGO_TARGET_DIR=target)
+    return [row("First build for `cargo run -- demo`", duration(took), limit=f"{duration(cpu)} of CPU")]
 
 
 def storms():
@@ -174,7 +212,7 @@ def storms():
                 times.append(console.move()[0])
                 console.rest(0.05)
             rows.append(row(f"Key to painted frame during {what}, 1,000 services",
-                            f"median {duration(statistics.median(times))}, longest {duration(max(times))}"))
+                            f"{median_and_p99(times, duration)}, longest {duration(max(times))}"))
     return rows
 
 
@@ -201,7 +239,7 @@ def curl_requests(host, requests):
 
 def images():
     """The check of a stack that runs 200 images, beside the same requests alone."""
-    count, sample = 200, 20
+    count = 200
     port = free_port()
     host = f"127.0.0.1:{port}"
     scenario = f'[[node]]\nname = "node-1"\nmanager = true\n[[registry]]\nname = "{host}"\ninsecure = true\n' + "".join(
@@ -209,31 +247,39 @@ def images():
         + ('platforms = ["linux/amd64", "linux/arm64/v8"]\n' if at % 2 else "")
         + f'[[service]]\nname = "many_x{at}"\nstack = "many"\nimage = "{host}/many:{at}"\n' for at in range(count))
 
+    def first_check():
+        shutil.rmtree(os.path.join(OPTIONS.folder, "pinnace/image-cache"), ignore_errors=True)
+        return check()
+
     def check():
         return run(OPTIONS.program, "check", "stack/many", path=path)[0]
 
     def skopeo():
         begun = time.monotonic()
         with ThreadPoolExecutor(8) as pool:
-            list(pool.map(lambda at: run("skopeo", "inspect", "--tls-verify=false", f"docker://{host}/many:{at}"), range(sample)))
-        return (time.monotonic() - begun) * count / sample
+            list(pool.map(lambda at: run("skopeo", "inspect", "--tls-verify=false", f"docker://{host}/many:{at}"), range(count)))
+        return time.monotonic() - begun
 
     # The requests are recorded first, so that nothing stands between the programs and the registry when time counts.
-    behind = free_port()
+    behind, checks = free_port(), {"First": first_check, "Second": check}
     with simulated(scenario, "--registry", f"127.0.0.1:{behind}") as (path, _), socket.socket() as listener:
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listener.bind(("127.0.0.1", port))
         proxy = Proxy(listener, socket.AF_INET, ("127.0.0.1", behind))
-        check()
-        requests = proxy.requests
+        requests = {}
+        for name, measure in checks.items():
+            requests[name] = proxy.requests = []
+            measure()
         listener.shutdown(socket.SHUT_RDWR)
-    heads = [f"HEAD /v2/many/manifests/{at}" for at in range(count)]
     with simulated(scenario, "--registry", host) as (path, _):
-        times = by_turns({"pinnace": check, "skopeo": skopeo, "heads": curl_requests(host, heads), "same": curl_requests(host, requests)})
-    ours, rival, bare, same = (duration(statistics.median(taken)) for taken in times.values())
-    asked = sum(request.startswith("HEAD") for request in requests)
-    return [row(f"Check of {count} images: {asked} HEAD, {len(requests) - asked} GET", ours, f"`skopeo inspect`, 8 at a time {rival}",
-                ratio_of(times["pinnace"], times["skopeo"]), f"`curl`: the same requests {same}, {count} HEAD {bare}")]
+        times = by_turns(checks | {"skopeo": skopeo} | {f"curl {name}": curl_requests(host, requests[name]) for name in checks})
+    medians, rows = {side: duration(statistics.median(taken)) for side, taken in times.items()}, []
+    for name in checks:
+        heads = sum(request.startswith("HEAD") for request in requests[name])
+        rows.append(row(f"{name} check of {count} images: {heads} HEAD, {len(requests[name]) - heads} GET", medians[name],
+                        f"`skopeo inspect`, 8 at a time {medians['skopeo']}", ratio_of(times[name], times["skopeo"]),
+                        f"`curl` of the same {medians[f'curl {name}']}: {number(ratio_of(times[name], times[f'curl {name}']))} ×"))
+    return rows
 
 
 def logs():
@@ -260,8 +306,25 @@ def logs():
             console.press(char)
             console.frame(time.monotonic() + 10)
             times[-1] += time.monotonic()
-    return [row("100,000 lines of logs", f"{volume(after - before)} after {duration(took)}"),
+    return [flowing_logs(chatty.replace("replicas = 100", "replicas = 40")),
+            row("100,000 lines of logs", f"{volume(after - before)} after {duration(took)}"),
             row("Key of a search in them to painted frame", f"median {duration(statistics.median(times))}, longest {duration(max(times))}")]
+
+
+def flowing_logs(chatty):
+    """Keys while the logs of a service arrive: the help is opened over them."""
+    with simulated(world(0, more=chatty)) as (path, _), Console(path) as console:
+        console.wait(COMPLETE)
+        console.press("l")
+        console.rest(3)
+        times = []
+        for _ in range(100):
+            begun = time.monotonic()
+            console.press("?")
+            times.append(console.wait("╭|┌".encode()) - begun)
+            console.press("\x1b")
+            console.rest(0.15)
+    return row("Key to painted frame during 2,000 lines of logs a second", median_and_p99(times, duration))
 
 
 def commands():
@@ -314,6 +377,7 @@ def measure_commands(name, path, refs):
         for what, ours, rival in (
             ("Nodes and services", ["status"], ["node", "ls"]),
             ("Tasks of a stack", ["status", f"stack/{stack}"], ["stack", "ps", stack]),
+            ("Tasks of a service", ["status", f"stack/{stack}"], ["service", "ps", service]),
             ("Logs of a service", ["logs", service], ["service", "logs", service]),
         ):
             times = by_turns({"pinnace": lambda: pinnace(*ours), "docker": lambda: docker(*rival)})

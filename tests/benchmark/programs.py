@@ -36,14 +36,26 @@ def environment(path=None, **more):
 
 def run(*command, path=None, ok=(0,), **more):
     """Runs a program to its end; returns the seconds that it took, its CPU seconds, and its peak of memory in bytes."""
-    begun = time.monotonic()
-    child = subprocess.Popen(command, env=environment(path, **more), stdin=subprocess.DEVNULL,
+    variables, begun = environment(path, **more), time.monotonic()
+    child = subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL,
                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     _, status, used = os.wait4(child.pid, 0)
     took = time.monotonic() - begun
     child.returncode = os.waitstatus_to_exitcode(status)
     assert child.returncode in ok, f"{' '.join(command)}: exit code {child.returncode}"
     return took, used.ru_utime + used.ru_stime, used.ru_maxrss * 1024
+
+
+def start_in_terminal(command, variables, screen=SCREEN):
+    """Starts a program in a terminal of its own; returns its process id, the terminal and the time. Like `run` it does not fork:
+    the copy of this process would count as the program's time."""
+    terminal, inner = pty.openpty()
+    fcntl.ioctl(terminal, termios.TIOCSWINSZ, struct.pack("HHHH", *screen, 0, 0))
+    files = [(os.POSIX_SPAWN_OPEN, number, os.ttyname(inner), os.O_RDWR, 0) for number in range(3)]
+    begun = time.monotonic()
+    pid = os.posix_spawnp(command[0], command, variables, file_actions=files, setsid=True)
+    os.close(inner)
+    return pid, terminal, begun
 
 
 def selection_color():
@@ -61,11 +73,8 @@ class Console:
     def __init__(self, path, screen=SCREEN):
         self.folder = tempfile.TemporaryDirectory()
         self.unread, self.bytes, self.row, self.is_down = b"", 0, None, False
-        self.begun = time.monotonic()
-        self.pid, self.terminal = pty.fork()
-        if self.pid == 0:
-            self.resize(*screen, terminal=0)
-            os.execve(OPTIONS.program, [OPTIONS.program], environment(path, XDG_STATE_HOME=self.folder.name))
+        self.pid, self.terminal, self.begun = start_in_terminal([OPTIONS.program], environment(path, XDG_STATE_HOME=self.folder.name), screen)
+        self.arrived = self.begun  # the time at which the last bytes were read
 
     def __enter__(self):
         return self
@@ -76,8 +85,8 @@ class Console:
         os.close(self.terminal)
         self.folder.cleanup()
 
-    def resize(self, height, width, terminal=None):
-        fcntl.ioctl(self.terminal if terminal is None else terminal, termios.TIOCSWINSZ, struct.pack("HHHH", height, width, 0, 0))
+    def resize(self, height, width):
+        fcntl.ioctl(self.terminal, termios.TIOCSWINSZ, struct.pack("HHHH", height, width, 0, 0))
 
     def press(self, key):
         os.write(self.terminal, key.encode())
@@ -90,6 +99,7 @@ class Console:
             data = os.read(self.terminal, 1 << 16)
             self.bytes += len(data)
             self.unread += data
+            self.arrived = time.monotonic()
         frame, _, self.unread = self.unread.partition(FRAME_END)
         self.row = selected_row(frame, self.CHOSEN) or self.row
         return frame
@@ -99,7 +109,7 @@ class Console:
         until = time.monotonic() + seconds
         while (frame := self.frame(until)) is not None:
             if re.search(text, frame):
-                return time.monotonic()
+                return self.arrived
         raise SystemExit(f"the console has not shown {text} within {seconds} s")
 
     def rest(self, seconds):
@@ -114,7 +124,7 @@ class Console:
         self.is_down = not self.is_down
         self.press("j" if self.is_down else "k")
         while (frame := self.frame(begun + (0.25 if painted else 10))) is not None:
-            shown = time.monotonic() - begun, len(frame)
+            shown = max(0, self.arrived - begun), len(frame)
             if self.row != before:
                 return shown
             # While services fail, the list can be sorted anew just then: the next service comes to the line of the one before.
@@ -141,11 +151,8 @@ class OtherConsole:
 
     def __init__(self, command, path):
         self.folder = tempfile.TemporaryDirectory()
-        self.bytes, self.shown, self.begun = 0, b"", time.monotonic()
-        self.pid, self.terminal = pty.fork()
-        if self.pid == 0:
-            fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", *SCREEN, 0, 0))
-            os.execvpe(command[0], command, environment(path, HOME=self.folder.name, XDG_STATE_HOME=self.folder.name))
+        self.bytes, self.shown = 0, b""
+        self.pid, self.terminal, self.begun = start_in_terminal(command, environment(path, HOME=self.folder.name, XDG_STATE_HOME=self.folder.name))
 
     __enter__, __exit__, memory, work = Console.__enter__, Console.__exit__, Console.memory, Console.work
 
