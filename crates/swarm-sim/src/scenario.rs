@@ -117,6 +117,7 @@ mod expand;
 mod images;
 mod services;
 mod step_times;
+mod tables;
 #[cfg(test)]
 mod tests;
 
@@ -126,7 +127,6 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::json;
-use toml::Table;
 
 use super::faults::PlannedFault;
 use super::world::model::{Nanos, SECOND};
@@ -148,25 +148,27 @@ pub struct Scenario {
     /// The time before the start in which the world settles; `None`: 30 seconds.
     settled: Option<SpanText>,
     engine: Option<EngineText>,
-    #[serde(rename = "node")]
+    #[serde(rename = "node", deserialize_with = "tables::each")]
     nodes: Vec<NodeText>,
     #[serde(rename = "network")]
     networks: Vec<String>,
-    #[serde(rename = "registry")]
+    #[serde(rename = "registry", deserialize_with = "tables::each")]
     registries: Vec<RegistryText>,
-    #[serde(rename = "image")]
+    #[serde(rename = "image", deserialize_with = "tables::each")]
     images: Vec<ImageText>,
-    #[serde(rename = "tag")]
+    #[serde(rename = "tag", deserialize_with = "tables::each")]
     tags: Vec<TagText>,
+    #[serde(deserialize_with = "tables::each")]
     gone: Vec<RemovedManifestText>,
+    #[serde(deserialize_with = "tables::each")]
     engine_sees: Vec<SeesText>,
-    #[serde(rename = "document")]
+    #[serde(rename = "document", deserialize_with = "tables::each")]
     documents: Vec<DocumentText>,
-    #[serde(rename = "service")]
+    #[serde(rename = "service", deserialize_with = "tables::each")]
     services: Vec<ServiceText>,
-    #[serde(rename = "change")]
+    #[serde(rename = "change", deserialize_with = "tables::each")]
     changes: Vec<ChangeText>,
-    #[serde(rename = "fault")]
+    #[serde(rename = "fault", deserialize_with = "tables::each")]
     faults: Vec<PlannedFault>,
 }
 
@@ -222,13 +224,8 @@ impl Scenario {
     pub(crate) fn read_with(text: &str, files: IncludeReader<'_>) -> Result<Self, String> {
         let table = expand::table(text, files).map_err(wrong)?;
         let expanded = expand::expand(table).map_err(wrong)?;
-        // The line number of an error is that of the file unless entries were expanded. These are parsed from text as well:
-        // a second source of values would double the generated code.
-        let plain = toml::from_str::<Table>(text).is_ok_and(|plain| plain == expanded);
-        if plain {
-            return toml::from_str(text).map_err(wrong);
-        }
-        toml::from_str(&expanded.to_string()).map_err(|error| wrong(format_args!("its expanded form: {error}")))
+        let table = serde_json::to_value(expanded).and_then(serde_json::from_value).map_err(wrong)?;
+        tables::typed(table).map_err(wrong)
     }
 
     /// Builds the world. `now` is its start unless the scenario sets one. The returned faults are not scheduled yet.

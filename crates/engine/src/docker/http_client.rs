@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use futures_util::FutureExt as _;
 use http::{Request, Response};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
@@ -45,7 +46,7 @@ impl EngineCallLimits {
 /// A pooled HTTP client.
 #[derive(Clone, Debug)]
 pub struct HttpClient {
-    client: PooledClient<Connector>,
+    client: PooledClient,
     /// The name of the other side in faults; `None` means the request's own authority.
     address: Option<String>,
     /// The requests that may be on their way at the same time; `None` for any number.
@@ -84,7 +85,11 @@ impl HttpClient {
                 slow: Arc::new(Semaphore::new(SSH_SLOW)),
             })
         });
-        Self { client: pool(connector, IDLE), address, turns }
+        let connect = move |uri| {
+            let connector = connector.clone();
+            async move { Ok(connector.connect(&uri).await?) }.boxed()
+        };
+        Self { client: pool(connect, IDLE), address, turns }
     }
 
     /// Waits until a long request may be sent.

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, select_ok};
+use futures_util::future::select_ok;
 use http::Uri;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::client::legacy::connect::{Connected, Connection as Pooled};
@@ -18,7 +18,6 @@ use tokio::io::{AsyncRead, AsyncWrite, DuplexStream};
 use tokio::net::{TcpStream, UnixStream, lookup_host};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_rustls::TlsConnector;
-use tower_service::Service;
 
 use super::error::ConnectError;
 use super::ssh::SshHost;
@@ -167,21 +166,6 @@ async fn within<T>(until: Option<Instant>, work: impl Future<Output = T>) -> Opt
     match until {
         Some(until) => timeout_at(until, work).await.ok(),
         None => Some(work.await),
-    }
-}
-
-impl Service<Uri> for Connector {
-    type Response = Connection;
-    type Error = ConnectError;
-    type Future = BoxFuture<'static, Result<Connection, ConnectError>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectError>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let connector = self.clone();
-        async move { connector.connect(&uri).await }.boxed()
     }
 }
 

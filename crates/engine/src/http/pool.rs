@@ -1,30 +1,55 @@
 //! The connection pool, and complete responses.
 
+use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{HeaderMap, StatusCode};
+use futures_util::future::BoxFuture;
+use http::{HeaderMap, StatusCode, Uri};
 use http_body_util::Full;
 use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::Connect;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+
+use super::Connection;
 
 /// The silence after which an HTTP/2 connection with open requests is pinged, and the wait for the answer. All requests to a
 /// host share it, so a dead one has to be noticed within the time limit of a lookup.
 const PING: Duration = Duration::from_secs(3);
 
 /// A pooled client: HTTP/1.1, or HTTP/2 where the TLS handshake chose it. Clones share its connections.
-pub(crate) type PooledClient<C> = Client<C, Full<Bytes>>;
+pub(crate) type PooledClient = Client<BoxedConnector, Full<Bytes>>;
+
+type ConnectFailure = Box<dyn std::error::Error + Send + Sync>;
+type Connecting = BoxFuture<'static, Result<Connection, ConnectFailure>>;
+
+/// The function that makes the connections of a pool.
+#[derive(Clone)]
+pub(crate) struct BoxedConnector(Arc<dyn Fn(Uri) -> Connecting + Send + Sync>);
+
+impl tower_service::Service<Uri> for BoxedConnector {
+    type Response = Connection;
+    type Error = ConnectFailure;
+    type Future = Connecting;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), ConnectFailure>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, uri: Uri) -> Connecting {
+        (self.0)(uri)
+    }
+}
 
 /// Makes a pool that keeps a connection without requests for `idle`.
-pub(crate) fn pool<C: Connect + Clone>(connector: C, idle: Duration) -> PooledClient<C> {
+pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, idle: Duration) -> PooledClient {
     Client::builder(TokioExecutor::new())
         .timer(TokioTimer::new())
         .pool_timer(TokioTimer::new())
         .pool_idle_timeout(idle)
         .http2_keep_alive_interval(PING)
         .http2_keep_alive_timeout(PING)
-        .build(connector)
+        .build(BoxedConnector(Arc::new(connect)))
 }
 
 /// A complete response, with whatever status.

@@ -1,10 +1,7 @@
 //! The pooled HTTP client for registries: answers read whole with limits, or as a stream.
 
 use std::collections::HashMap;
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -52,7 +49,7 @@ pub(super) struct StreamedResponse {
 /// The HTTP client for registries. Clones share its connections.
 #[derive(Clone)]
 pub(super) struct RegistryHttpClient {
-    client: PooledClient<RegistryConnector>,
+    client: PooledClient,
     connector: RegistryConnector,
     /// The protocol of each server's last answer.
     versions: Arc<Mutex<HashMap<String, Version>>>,
@@ -80,7 +77,12 @@ impl RegistryHttpClient {
     /// Creates a client; `connect` limits name resolution and connecting together, and again the TLS handshake.
     pub fn new(dial: RegistryTransport, connect: Duration) -> Self {
         let connector = RegistryConnector { dial, connect, down: UnreachableHosts::default() };
-        Self { client: pool(connector.clone(), IDLE), connector, versions: Arc::default() }
+        let shared = connector.clone();
+        let connect = move |uri| {
+            let connector = shared.clone();
+            async move { Ok(connector.reach(&uri).await?) }.boxed()
+        };
+        Self { client: pool(connect, IDLE), connector, versions: Arc::default() }
     }
 
     /// Returns whether a server accepts a TLS connection; `None` if its name does not resolve.
@@ -190,21 +192,6 @@ struct RegistryConnector {
     dial: RegistryTransport,
     connect: Duration,
     down: UnreachableHosts,
-}
-
-impl tower_service::Service<Uri> for RegistryConnector {
-    type Response = Connection;
-    type Error = RegistryConnectError;
-    type Future = Pin<Box<dyn Future<Output = Result<Connection, RegistryConnectError>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), RegistryConnectError>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let connector = self.clone();
-        async move { connector.reach(&uri).await }.boxed()
-    }
 }
 
 impl RegistryConnector {

@@ -92,3 +92,9 @@ fn files_beside_a_scenario_are_included() {
     }
     assert!(Scenario::read("include = [\"nodes.toml\"]").unwrap_err().contains("only a file can include"));
 }
+
+#[test]
+fn a_mistake_is_named_by_its_entry_and_key() {
+    let error = Scenario::read("[[node]]\nname = 'a'\n[[node]]\nmanager = 'yes'\nname = 'b'\n").unwrap_err();
+    assert!(error.starts_with("the scenario: node: entry 2: manager: invalid type"), "{error}");
+}

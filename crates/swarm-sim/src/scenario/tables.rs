@@ -1,0 +1,35 @@
+//! The tables of a scenario as typed values. Errors name the entry and the key: after expansion, a line would say nothing.
+//!
+//! Each type is read from one kind of source. Read by the `toml` crate, it would be compiled for four.
+
+use std::cell::RefCell;
+
+use serde::de::value::{MapAccessDeserializer, MapDeserializer};
+use serde::de::{Deserialize as _, DeserializeOwned, Deserializer, Error as _};
+use serde_json::{Map, Value};
+
+/// Reads a table.
+pub(super) fn typed<T: DeserializeOwned>(table: Map<String, Value>) -> Result<T, String> {
+    let place = RefCell::default();
+    let members = MapDeserializer::<_, serde_json::Error>::new(noted(table, &place));
+    T::deserialize(MapAccessDeserializer::new(members)).map_err(|error| format!("{}{error}", place.borrow()))
+}
+
+/// Returns the members of a table, and notes the one that is being read.
+fn noted(table: Map<String, Value>, place: &RefCell<String>) -> impl Iterator<Item = (String, Value)> {
+    let mut members = table.into_iter();
+    std::iter::from_fn(move || {
+        let member = members.next();
+        place.replace(member.as_ref().map(|(key, _)| format!("{key}: ")).unwrap_or_default());
+        member
+    })
+}
+
+/// Reads an array of tables.
+pub(super) fn each<'de, D: Deserializer<'de>, T: DeserializeOwned>(source: D) -> Result<Vec<T>, D::Error> {
+    let mut all = Vec::new();
+    for table in Vec::deserialize(source)? {
+        all.push(typed(table).map_err(|error| D::Error::custom(format!("entry {}: {error}", all.len() + 1)))?);
+    }
+    Ok(all)
+}
