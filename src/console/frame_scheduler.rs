@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 const FRAME: Duration = Duration::from_millis(50);
 /// The number of frames that may be drawn without that interval.
 const AT_ONCE: usize = 5;
-/// The poll interval while the terminal has not taken the last frame.
+/// The longest poll interval while the terminal has not taken the last frame.
 const BEHIND: Duration = Duration::from_millis(20);
 
 /// The schedule of frames.
@@ -34,7 +34,8 @@ impl FrameScheduler {
     pub(super) fn wait(&self, is_ready: bool) -> Duration {
         match (self.dirty, is_ready) {
             (false, _) => Duration::MAX,
-            (true, false) => BEHIND,
+            // A terminal nearby has taken the frame within moments.
+            (true, false) => self.last.back().map_or(BEHIND, Instant::elapsed).clamp(BEHIND / 40, BEHIND),
             (true, true) if self.answers_key || self.last.len() < AT_ONCE => Duration::ZERO,
             (true, true) => {
                 let room = FRAME * u32::try_from(AT_ONCE).unwrap_or(1);

@@ -281,7 +281,12 @@ impl World {
 
     /// Iterates over a group's services, sorted by member and name; empty for an unknown group.
     pub fn members(&self, group: &GroupKey) -> impl Iterator<Item = &Service> {
-        self.groups.get(group).into_iter().flatten().filter_map(|id| self.services.get(id))
+        self.member_ids(group).iter().filter_map(|id| self.services.get(id))
+    }
+
+    /// Returns the ids of a group's services, in the order of [`World::members`].
+    pub fn member_ids(&self, group: &GroupKey) -> &[String] {
+        self.groups.get(group).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the health of a service, by its id; `None` for an unknown service.

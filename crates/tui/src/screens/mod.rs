@@ -281,7 +281,7 @@ fn on_nodes(plan: &Plan) -> Vec<String> {
 
 fn of_group(state: &State, cluster: ClusterId, group: &GroupKey) -> Vec<String> {
     let world = state.clusters.get(cluster).map(|cluster| &cluster.world);
-    world.map_or_else(Vec::new, |world| world.members(group).map(|service| service.id.clone()).collect())
+    world.map_or_else(Vec::new, |world| world.member_ids(group).to_vec())
 }
 
 /// Returns the queries to a cluster for what the top screen needs and does not know yet: change records, images, tags.

@@ -59,7 +59,14 @@ impl PinsState {
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
         let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
         let opened_for = opened_for.filter(|service| key.is_none() || covers(service));
-        let service = opened_for.or_else(|| one.world.members(&self.group).find(covers));
+        let service = opened_for.or_else(|| match key? {
+            // This is asked several times for each typed key, and a stack can have a thousand services.
+            PinScope::Service(name) => {
+                let named = one.world.services.values().filter(|service| service.name.ends_with(name.as_str()));
+                named.filter(covers).find(|service| GroupKey::of(service) == self.group)
+            }
+            _ => one.world.members(&self.group).find(covers),
+        });
         let selection = match service {
             Some(service) => selection.with_service(Some(one), &service.id, &service.name),
             None => selection,

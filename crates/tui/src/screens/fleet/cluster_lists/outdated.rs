@@ -22,7 +22,7 @@ pub(crate) fn outdate_groups(state: &mut State, cluster: ClusterId, groups: &BTr
     let list = state.fleet.list_mut(cluster, state.active);
     (list.is_current, list.is_counted) = (false, false);
     for group in groups {
-        list.cache.outdate(group, world.members(group).map(|service| &service.id));
+        list.cache.outdate(group, world.member_ids(group));
     }
     state.fleet.all_clusters || cluster == state.active
 }

@@ -15,9 +15,9 @@ use crate::screens::fleet::rows::{FleetRow, ServiceRow};
 const KEPT: Duration = Duration::from_secs(3600);
 
 /// The number of services whose rows are built anew at a time, besides those on the screen: no key waits for thousands.
-const AT_A_TIME: usize = 500;
+const AT_A_TIME: usize = 150;
 /// The same while an operator waits for the next frame.
-const AWAITED: usize = 50;
+const AWAITED: usize = 20;
 
 /// Rows by the ids of their services. They only save work: with an empty cache, the same rows are built.
 #[derive(Clone, Debug, Default)]
