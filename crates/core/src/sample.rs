@@ -91,7 +91,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
     let before = if ran { 3600 } else { 2 };
     Task {
         id: id.to_owned(),
-        service: service.id.clone(),
+        service: service.id.as_str().into(),
         slot: Some(1),
         node: Some(format!("{node}-id")),
         image: service.image().into(),

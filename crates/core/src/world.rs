@@ -172,7 +172,7 @@ impl World {
     fn apply_running(&mut self, of: Option<&[String]>, tasks: Vec<Task>) -> Vec<String> {
         let mut by_service: BTreeMap<String, Vec<Task>> = BTreeMap::new();
         for task in tasks {
-            by_service.entry(task.service.clone()).or_default().push(task);
+            by_service.entry(task.service.to_string()).or_default().push(task);
         }
         let of: Vec<String> = of.map_or_else(|| self.services.keys().cloned().collect(), <[String]>::to_vec);
         let mut touched = Vec::new();
@@ -336,7 +336,7 @@ impl World {
 
     /// Returns the name of a task's service; its id if the service is gone.
     pub fn service_name<'a>(&'a self, task: &'a Task) -> &'a str {
-        self.services.get(&task.service).map_or(&task.service, |service| &service.name)
+        self.services.get(task.service.as_str()).map_or(&task.service, |service| &service.name)
     }
 
     /// Returns the service with this name.

@@ -185,7 +185,8 @@ impl<'a> NodeObservation<'a> {
     }
 
     fn stopping(&self, count: usize) -> String {
-        let grace = self.leaving().iter().filter_map(|task| Some(self.services.get(&task.service)?.stop_grace)).max();
+        let grace =
+            self.leaving().iter().filter_map(|task| Some(self.services.get(task.service.as_str())?.stop_grace)).max();
         let grace = grace.map(|grace| format!(", within {}", age(grace))).unwrap_or_default();
         let verb = if count == 1 { "stops" } else { "stop" };
         format!("{count} {} still {verb} on it: {}{grace}", plural(count, "task"), self.named(&self.leaving()))
@@ -201,8 +202,8 @@ impl<'a> NodeObservation<'a> {
 
     fn service_name(&self, task: &'a Task) -> &'a str {
         let planned = self.unit.tasks.iter().find(|forecast| forecast.service_id == task.service);
-        let known = planned.map(|forecast| &forecast.service).or_else(|| self.names.get(&task.service));
-        known.unwrap_or(&task.service)
+        let known = planned.map(|forecast| &forecast.service).or_else(|| self.names.get(task.service.as_str()));
+        known.map_or(task.service.as_str(), String::as_str)
     }
 
     /// Describes what is left on a drained node, as far as the swarm knows.

@@ -27,7 +27,7 @@ pub struct MovedTask {
 pub(super) fn moved(world: &World, node: &Node, tasks: &[Task], since: Option<Time>) -> Vec<MovedTask> {
     let mut found: Vec<MovedTask> = Vec::new();
     for task in left(world, node, tasks, since) {
-        let Some(service) = world.services.get(&task.service) else { continue };
+        let Some(service) = world.services.get(task.service.as_str()) else { continue };
         let is_successor = |other: &&Task| {
             other.slot == task.slot && other.created > task.created && other.desired <= TaskState::Running
         };
@@ -52,7 +52,7 @@ fn left<'a>(world: &World, node: &Node, tasks: &'a [Task], since: Option<Time>) 
         return Vec::new();
     }
     let is_replicated = |task: &&Task| {
-        let mode = world.services.get(&task.service).map(|service| &service.mode);
+        let mode = world.services.get(task.service.as_str()).map(|service| &service.mode);
         matches!(mode, Some(ServiceMode::Replicated(_)))
     };
     let mut newest: BTreeMap<(&str, Option<u64>), &Task> = BTreeMap::new();

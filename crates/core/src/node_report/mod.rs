@@ -156,7 +156,7 @@ fn dependents(world: &World, node: &Node, now: Time) -> Vec<NodeDependent> {
 
 /// Returns the services that miss tasks now, and of which a task on this node was the last one of its slot that started.
 fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(String, u64, u64)> {
-    let short = |id: &String| {
+    let short = |id: &str| {
         let is_replicated = |service: &&Service| matches!(service.mode, ServiceMode::Replicated(_));
         let is_short = |health: &&Health| health.running < health.desired && health.state != HealthState::Finished;
         world.services.get(id).filter(is_replicated).zip(world.health(id).filter(is_short))
@@ -170,7 +170,7 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
         }
     }
     for task in tasks {
-        let Some((service, health)) = short(&task.service) else { continue };
+        let Some((service, health)) = short(task.service.as_str()) else { continue };
         let has_run =
             |other: &Task| matches!(other.state, TaskState::Running | TaskState::Complete | TaskState::Shutdown);
         let is_successor = |other: &Task| other.slot == task.slot && other.created > task.created && has_run(other);

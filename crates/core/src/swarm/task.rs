@@ -23,7 +23,7 @@ pub struct Task {
     /// The task's id.
     pub id: String,
     /// The id of its service.
-    pub service: String,
+    pub service: ArcStr,
     /// The slot number among the service's replicas; `None` for global services.
     pub slot: Option<u64>,
     /// The id of its node; `None` until it is assigned to one.

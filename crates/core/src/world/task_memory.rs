@@ -58,11 +58,11 @@ impl TaskMemory {
         if task.state == TaskState::Starting {
             update(&mut self.starting, &task.service, |newest| *newest = (task.id.clone(), since));
         } else if task.state == TaskState::Running
-            && let Some((_, began)) = self.starting.get(&task.service).filter(|(id, _)| *id == task.id)
+            && let Some((_, began)) = self.starting.get(task.service.as_str()).filter(|(id, _)| *id == task.id)
         {
             let took = since.since(*began);
-            self.starting.remove(&task.service);
-            self.starts.insert(task.service.clone(), took);
+            self.starting.remove(task.service.as_str());
+            self.starts.insert(task.service.to_string(), took);
         }
     }
 

@@ -45,7 +45,7 @@ impl World {
     /// Returns the latest time at which a task can have come into its state; `None` if nothing limits it. `successor` returns
     /// the time at which the next task in its place was created.
     fn latest(&self, task: &Task, successor: impl Fn() -> Option<Time>) -> Option<Time> {
-        let service = self.services.get(&task.service)?;
+        let service = self.services.get(task.service.as_str())?;
         if task.state == TaskState::Running {
             // A rollout is complete once all its tasks run. Its time is by this machine's clock, those of tasks are not.
             let completed = Time(service.update.as_ref()?.completed?.0.saturating_add(service.clock_offset));

@@ -188,7 +188,7 @@ pub async fn snapshot(
 /// Returns the services whose tasks a node in trouble last reported as running.
 fn left_running(tasks: &[Task]) -> Vec<String> {
     let running = tasks.iter().filter(|task| task.state == TaskState::Running);
-    running.map(|task| task.service.clone()).collect()
+    running.map(|task| task.service.to_string()).collect()
 }
 
 /// Returns the observation that the journal's slots cannot be read.
@@ -237,7 +237,7 @@ async fn slice_of_histories(docker: &Docker, ids: &[String]) -> Result<BTreeMap<
         Ok(tasks) => {
             by_service.extend(ids.iter().map(|id| (id.clone(), Vec::new())));
             for task in tasks {
-                by_service.entry(task.service.clone()).or_default().push(task);
+                by_service.entry(task.service.to_string()).or_default().push(task);
             }
         }
         // The engine looks up every service of the filter, and fails for all if one is missing.

@@ -17,7 +17,7 @@ fn fails(state: &mut State, id: &str) -> Vec<String> {
     let at = Some(state.now);
     let task = Task {
         id: id.to_owned(),
-        service: planned.service_id.clone(),
+        service: planned.service_id.as_str().into(),
         exit_code: Some(3),
         created: at,
         since: at,

@@ -143,7 +143,7 @@ impl One {
         let slot = if over { 1 } else { 1 + self.tasks.iter().filter(|task| !task.state.is_over()).count() as u64 };
         self.tasks.push(Task {
             id: format!("{}-{}", self.service.name, self.tasks.len()),
-            service: self.service.id.clone(),
+            service: self.service.id.as_str().into(),
             slot: Some(slot),
             node: (!node.is_empty()).then(|| format!("{node}-id")),
             image: self.service.image().into(),

@@ -114,6 +114,8 @@ pub(in crate::docker) struct TaskDecoder<'a> {
     templates: HashMap<&'a str, TaskTemplate>,
     /// The messages and errors by their JSON.
     texts: HashMap<&'a str, ArcStr>,
+    /// The ids of the services, which their tasks share.
+    services: HashMap<String, ArcStr>,
 }
 
 /// What a task's template says.
@@ -144,7 +146,7 @@ impl TaskTemplate {
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
     pub(in crate::docker) fn new(with_rest: bool) -> Self {
-        Self { with_rest, templates: HashMap::new(), texts: HashMap::new() }
+        Self { with_rest, templates: HashMap::new(), texts: HashMap::new(), services: HashMap::new() }
     }
 
     /// Reads a task; `None` if it is unreadable.
@@ -160,7 +162,7 @@ impl<'a> TaskDecoder<'a> {
         let created = body.created_at.time();
         Some(Task {
             id: body.id?,
-            service: body.service,
+            service: self.services.entry(body.service).or_insert_with_key(|id| id.into()).clone(),
             slot: body.slot.read().filter(|slot| *slot > 0),
             node: Some(body.node.text().into_owned()).filter(|node| !node.is_empty()),
             image,

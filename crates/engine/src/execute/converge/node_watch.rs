@@ -90,13 +90,13 @@ impl ChangeRun {
     /// Learns the names of the services of tasks that the plan did not foresee, such as the next one of a crash loop. Each is
     /// asked for once.
     async fn learn_names(&self, watch: &mut UnitWatch, tasks: &[Task]) -> Result<(), DockerError> {
-        let is_planned = |id: &String| watch.unit.tasks.iter().any(|forecast| forecast.service_id == *id);
-        let left = tasks.iter().filter(|task| !task.state.is_over()).map(|task| &task.service);
-        let unknown: BTreeSet<&String> = left.filter(|id| !watch.names.contains_key(*id) && !is_planned(id)).collect();
+        let is_planned = |id: &str| watch.unit.tasks.iter().any(|forecast| forecast.service_id == *id);
+        let left = tasks.iter().filter(|task| !task.state.is_over()).map(|task| task.service.as_str());
+        let unknown: BTreeSet<&str> = left.filter(|id| !watch.names.contains_key(*id) && !is_planned(id)).collect();
         if unknown.is_empty() {
             return Ok(());
         }
-        let unknown: Vec<String> = unknown.into_iter().cloned().collect();
+        let unknown: Vec<String> = unknown.into_iter().map(str::to_owned).collect();
         let found = self.cluster.docker.services(Some(&unknown)).await?;
         // What no longer exists is called by its id.
         watch.names.extend(unknown.into_iter().map(|id| (id.clone(), id)));
@@ -133,7 +133,7 @@ impl ChangeRun {
             missing.truncate(EXPLAINED);
             if !missing.is_empty() {
                 let stored = docker.tasks(TaskFilter::History(&missing)).await?;
-                read.moved.retain(|task| !missing.contains(&task.service));
+                read.moved.retain(|task| !missing.iter().any(|id| *id == task.service));
                 read.moved.extend(stored);
             }
         }

@@ -33,7 +33,7 @@ pub(crate) fn mark_ended(world: &World, logs: &mut LogsState) {
 
 /// Returns the tasks in the slot of `of`, or on its node for a global service.
 fn slot<'a>(world: &'a World, of: &'a Task) -> impl Iterator<Item = &'a Task> {
-    let service = world.services.get(&of.service);
+    let service = world.services.get(of.service.as_str());
     world.tasks(&of.service).iter().filter(move |task| service.is_some_and(|service| share_slot(service, task, of)))
 }
 

@@ -42,7 +42,7 @@ impl NodeScreenState {
         let tasks = one.map(|one| tasks::listed(&one.world, self)).unwrap_or_default();
         let Some(task) = tasks.get(self.scroll.at) else { return nothing };
         let selection = Selection { task: Some(task.id.clone()), ..nothing }.with_service(one, &task.service, "");
-        let Some(service) = one.and_then(|one| one.world.services.get(&task.service)) else { return selection };
+        let Some(service) = one.and_then(|one| one.world.services.get(task.service.as_str())) else { return selection };
         let selection = selection.with_group(&GroupKey::of(service)).with_scope(Scope::Service(service.name.clone()));
         selection.with_image_of(Some(service))
     }

@@ -78,7 +78,7 @@ fn table<'a>(world: &'a World, state: &'a State, room: usize) -> TableColumns<'a
     let (service, image) = if room < 100 { (22, 20) } else { (34, 38) };
     let service = Column::left("TASKS", service, |pen, task: &&Task, cells| {
         let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
-        let name = match world.services.get(&task.service) {
+        let name = match world.services.get(task.service.as_str()) {
             // The names of instances differ in their middle, which would be cut.
             Some(service) if GroupKey::of(service).kind == GroupKind::Database => {
                 clean(&format!("{} {}", GroupKey::of(service).name, member_of(service)))

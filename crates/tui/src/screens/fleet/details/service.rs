@@ -107,7 +107,7 @@ pub(super) fn add_error(page: &mut DetailLines<'_>, state: &State, task: &Task) 
     let note = if task.error.is_empty() { clean(&task.end_note()) } else { short_error(&task.error, &task.image) };
     if has_note && !note.is_empty() && !is_old {
         // The error of another image explains nothing of what runs now.
-        let service = state.world().services.get(&task.service);
+        let service = state.world().services.get(task.service.as_str());
         let other = service.filter(|service| !same(service.image(), &task.image)).map(|_| short(&task.image));
         let role = match other {
             None if !task.error.is_empty() => signs::task(task, ascii(state)).1,
