@@ -3,23 +3,13 @@
 use std::sync::Arc;
 
 use ::http::{Method, StatusCode};
-use bytes::Bytes;
 
 use super::RegistryClientInner;
 use super::image_config::{self, ParsedImageConfig};
-use super::image_requests::{MOST, digest_header};
+use super::image_requests::{MOST, ManifestAnswer, digest_header};
 use super::manifest_parser::{self, Manifest};
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::LookupError;
-
-/// The registry's answer so far about a manifest.
-pub(super) enum ManifestAnswer {
-    NotAsked,
-    /// It has the manifest.
-    Exists,
-    /// It sent the manifest.
-    Body(Bytes),
-}
 
 impl RegistryClientInner {
     /// Returns the manifest with this digest, read once per process.

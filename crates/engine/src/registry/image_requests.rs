@@ -11,7 +11,6 @@ use tokio::time::Instant;
 
 use super::auth::{self, Challenge};
 use super::connection_policy::server_of;
-use super::content::ManifestAnswer;
 use super::error::{RegistryHttpError, content_type, refusal, web_page};
 use super::http::{HttpResponse, StreamedResponse};
 use super::manifest_parser::{self, Manifest};
@@ -32,6 +31,15 @@ const TOKEN: usize = 1 << 20;
 const HOPS: usize = 5;
 /// The time for which refused credentials are not sent again, as many references must not lock an account.
 const REFUSED: Duration = Duration::from_secs(30);
+
+/// The registry's answer so far about a manifest.
+pub(super) enum ManifestAnswer {
+    NotAsked,
+    /// It has the manifest.
+    Exists,
+    /// It sent the manifest.
+    Body(Bytes),
+}
 
 /// The authorization for one repository.
 #[derive(Clone, Default)]

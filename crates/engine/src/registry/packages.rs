@@ -3,7 +3,7 @@
 use oci_distribution::manifest::OciImageManifest;
 
 use super::RegistryClientInner;
-use super::content::ManifestAnswer;
+use super::image_requests::ManifestAnswer;
 use super::manifest_parser::Manifest;
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::{LookupError, PackageList};

@@ -5,18 +5,20 @@ use std::process::Command;
 use pinnace_core::swarm::TaskState;
 use pinnace_tui::state::State;
 use pinnace_tui::update::{follow_up, is_behind};
+use ratatui::Terminal;
+use ratatui::backend::TestBackend;
 
 use crate::fixture::{self, One, console, press, six_nodes};
-use crate::screens::lines_of;
 
 /// The variable that makes this test the one that is counted: the number of services, and whether they fail.
 const WORLD: &str = "PINNACE_COUNTED_WORLD";
 
 #[inline(never)]
 fn counted_keys(state: &mut State) {
+    let mut terminal = Terminal::new(TestBackend::new(120, 40)).unwrap();
     for key in ["j", "k"] {
         press(state, key);
-        assert!(!lines_of(state).is_empty());
+        terminal.draw(|frame| pinnace_tui::view::view(frame, state, &state.config.theme)).unwrap();
     }
 }
 

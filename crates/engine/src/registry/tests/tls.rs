@@ -83,14 +83,14 @@ async fn an_insecure_registry_with_its_own_certificate_is_used_over_https() {
     assert_eq!(fact.platforms, Some(linux(&["amd64", "arm64"])));
 }
 
-/// Serves one index under all tags, over HTTP/2 only. Requests for `many-N` are answered once 32 of them are open on their
+/// Serves one index under all tags, over HTTP/2 only. Requests for `many-N` are answered once 29 of them are open on their
 /// connection. After the first request for `dead`, its connection stays open and silent.
 async fn serve_http2() -> String {
     let (acceptor, has_died) = (acceptor(&[b"h2"]), Arc::new(AtomicBool::new(false)));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let host = listener.local_addr().unwrap().to_string();
     let connection = |stream, has_died: Arc<AtomicBool>| async move {
-        let signals = Arc::new((tokio::sync::Barrier::new(32), tokio::sync::Notify::new()));
+        let signals = Arc::new((tokio::sync::Barrier::new(29), tokio::sync::Notify::new()));
         let service = hyper::service::service_fn(|request: Request<Incoming>| {
             let (signals, has_died) = (Arc::clone(&signals), Arc::clone(&has_died));
             async move {
@@ -127,6 +127,7 @@ async fn lookups_share_an_http2_connection_and_a_dead_one_is_replaced() {
     let registry = registry(None, &host);
     let look = async |tag: String| registry.look(&image(&format!("{host}/pg:{tag}"))).await.unwrap();
     look("1".to_owned()).await;
-    futures_util::future::join_all((0..32).map(|at| look(format!("many-{at}")))).await;
+    // Of 32 permits each keeps one, and needs four to begin.
+    futures_util::future::join_all((0..29).map(|at| look(format!("many-{at}")))).await;
     look("dead".to_owned()).await;
 }
