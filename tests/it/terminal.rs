@@ -200,7 +200,9 @@ impl Terminal {
         let found = std::cell::RefCell::new(None);
         self.wait(label, Duration::from_secs(20), |text| {
             *found.borrow_mut() = footer(text).into_iter().find(|(_, shown)| shown.starts_with(label));
-            found.borrow().is_some()
+            // The footer shows the key dimmed then.
+            let is_early = label == "apply" && text.lines().take(4).any(|line| line.trim_end().ends_with("incomplete"));
+            found.borrow().is_some() && !is_early
         });
         let (key, _) = found.into_inner().unwrap();
         self.press(match key.as_str() {
