@@ -61,9 +61,10 @@ fn group(lab: &Lab, images: &Images) -> Group {
     group
 }
 
-/// Delivers a write that had not reached the engine.
-fn arrives(lab: &Lab, write: &Call) {
-    lab.engine(1).ask(&write.method, &write.path, &write.body);
+/// Delivers a write that had not reached the engine; returns whether the engine accepted it. The version index does not
+/// show that: a rollout or an election moves it, too.
+fn arrives(lab: &Lab, write: &Call) -> bool {
+    lab.engine(1).ask(&write.method, &write.path, &write.body).0 == 200
 }
 
 fn images_of(lab: &Lab, group: &Group) -> Vec<String> {
@@ -93,12 +94,7 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
     let running = start(&proxy, &group, images);
     wait_for(&format!("{case:?}"), 120, || proxy.struck().then_some(()));
     let write = wait_for("the write", 10, || proxy.writes().into_iter().find(|call| call.nth == Some(case.nth)));
-    let indexes = || group.services.iter().map(|service| lab.engine(2).index(service)).sum::<u64>();
-    let before = indexes();
-    let late = case.fate == Fate::Late && {
-        arrives(lab, &write);
-        write.service().is_some() && indexes() != before
-    };
+    let late = case.fate == Fate::Late && arrives(lab, &write) && write.service().is_some();
     let other = Proxy::watching(&lab.socket(2));
     let slot = group.slots().pop();
     let open = slot.as_ref().is_some_and(|(state, ..)| ["running", "detached"].contains(&state.as_str()));
@@ -130,7 +126,9 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
         None => assert_eq!((group.specs(), total), (specs, 0), "{context}: never began"),
         Some("done") => {
             assert_eq!(images_of(lab, &group), vec![images.new.pinned(); 3], "{context}");
-            assert_eq!(total, 3, "{context}: each update once");
+            let writes = [proxy.writes(), other.writes()].concat();
+            let writes: Vec<_> = writes.iter().map(|call| (call.what(), call.status)).collect();
+            assert_eq!(total, 3, "{context}: each update once; late: {late}, {writes:?}");
         }
         Some("undone") => {
             assert_eq!(group.specs(), specs, "{context}: to the letter");
