@@ -4,6 +4,7 @@
 //! applies.
 
 mod database_spec_import;
+mod draft;
 mod effective;
 mod read;
 #[cfg(test)]
@@ -11,6 +12,7 @@ mod tests;
 mod text_edits;
 
 pub use database_spec_import::{ImportError, PinImport, import, is_json};
+pub use draft::{rebase_draft, restore_draft, store_draft};
 pub(crate) use effective::image_of_manifest;
 pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
 pub use read::read;

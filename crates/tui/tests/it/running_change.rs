@@ -178,6 +178,16 @@ fn a_discarded_draft_gives_way_to_the_pins_that_others_put_in_force_meanwhile() 
 }
 
 #[test]
+fn a_draft_keeps_the_pins_that_others_put_in_force_meanwhile() {
+    let mut state = scenario::pins(120, 40);
+    pin(&mut state, GOOD);
+    let others = change("database/storefront", 1, ChangeState::Done, 0, &[("storefront-n2-host-4", "n2", GOOD, WRONG)]);
+    send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: others });
+    let pins: Vec<String> = pinnace_core::pins::read(&text(&state)).pins.into_values().collect();
+    assert_eq!(pins, [GOOD, WRONG], "{}", text(&state));
+}
+
+#[test]
 fn pins_become_a_plan_a_change_and_are_in_force() {
     let mut state = scenario::plan(120, 40);
     let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };

@@ -87,6 +87,19 @@ impl Editor {
         self.edits += 1;
     }
 
+    /// Replaces the text by one that differs in other lines than the cursor's; the cursor stays in its line, which may move.
+    pub(crate) fn replace_around_cursor(&mut self, text: &str) {
+        if self.is(text) {
+            return;
+        }
+        let (line, column) = self.cursor();
+        let equal =
+            text.split('\n').enumerate().filter(|(_, new)| self.lines().get(line).is_some_and(|old| old == new));
+        let line = equal.map(|(at, _)| at).min_by_key(|at| at.abs_diff(line)).unwrap_or(line);
+        self.replace(text);
+        self.jump(line, column);
+    }
+
     /// Replaces a range of characters in the cursor's line.
     pub(crate) fn replace_in_line(&mut self, characters: std::ops::Range<usize>, text: &str) {
         self.jump(self.cursor().0, characters.start);

@@ -59,14 +59,9 @@ impl PinsState {
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
         let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
         let opened_for = opened_for.filter(|service| key.is_none() || covers(service));
-        let service = opened_for.or_else(|| match key? {
-            // This is asked several times for each typed key, and a stack can have a thousand services.
-            PinScope::Service(name) => {
-                let named = one.world.services.values().filter(|service| service.name.ends_with(name.as_str()));
-                named.filter(covers).find(|service| GroupKey::of(service) == self.group)
-            }
-            _ => one.world.members(&self.group).find(covers),
-        });
+        let checked = || one.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?);
+        let service =
+            opened_for.or_else(checked).or_else(|| key.and_then(|_| one.world.members(&self.group).find(covers)));
         let selection = match service {
             Some(service) => selection.with_service(Some(one), &service.id, &service.name),
             None => selection,
@@ -126,7 +121,7 @@ pub struct EditedPins {
     /// The pins in force now; a change can replace them while the text is open.
     pub in_force: PinDoc,
     /// The text of the pins in force; `None` if there are none.
-    in_force_text: Option<String>,
+    pub(super) in_force_text: Option<String>,
     /// The save time of the draft with which the text was opened. Outer `None`: opened
     /// without a draft; inner `None`: the time is unknown.
     pub from_draft: Option<Option<Time>>,
@@ -152,15 +147,19 @@ impl EditedPins {
     /// Opens the saved draft if it differs from the text before any edit: the document in force, or the template.
     pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
         let start = Editor::new(unedited).text();
-        let (text, from_draft) = match draft {
-            SavedDraft::Text(text, at) if Editor::new(text).text() != start => (text.clone(), Some(*at)),
+        let doc = in_force.map(pins::read).unwrap_or_default();
+        let (saved, at) = match draft {
+            SavedDraft::Text(stored, at) => (Some(pins::restore_draft(stored, &doc)), *at),
+            _ => (None, None),
+        };
+        let (text, from_draft) = match &saved {
+            Some(text) if !Editor::new(text).is(&start) => (text.clone(), Some(at)),
             _ => (start.clone(), None),
         };
-        let saved = if let SavedDraft::Text(text, _) = draft { Some(text.clone()) } else { None };
         let mut opened = Self {
             editor: Editor::new(&text),
             start,
-            in_force: in_force.map(pins::read).unwrap_or_default(),
+            in_force: doc,
             in_force_text: in_force.map(str::to_owned),
             from_draft,
             saved,
@@ -185,6 +184,9 @@ impl EditedPins {
         self.in_force_text = in_force.map(str::to_owned);
         self.has_news = true;
         let is_new = !self.in_force.means_as(&doc);
+        if self.is_edited() {
+            self.editor.replace_around_cursor(&pins::rebase_draft(&self.editor.text(), &self.in_force, &doc));
+        }
         self.in_force = doc;
         is_new
     }

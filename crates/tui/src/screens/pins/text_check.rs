@@ -3,7 +3,7 @@
 //! A short text is checked at each key. A long one, which can pin thousands of services, is checked when the typing pauses, and
 //! before any other action. Until then, the lines that changed have no findings, and the screen says so.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use pinnace_core::check::{self, SpannedFinding};
@@ -41,6 +41,8 @@ impl ParsedText {
 pub(crate) struct PinsPreview {
     /// The effective image of each service.
     pub images: Vec<EffectiveImageRow>,
+    /// The id of the first service that each pin covers: each typed key asks for it, and a stack can have a thousand.
+    pub first_covered: BTreeMap<PinScope, String>,
     /// The findings about the images that run now.
     pub running: Vec<Finding>,
     /// The queries that must be answered to check the text; `None` during the pause after an edit.
@@ -99,7 +101,14 @@ impl EditedPins {
             let (world, facts) = (&cluster.world, &cluster.facts);
             self.placed = check::document(group, &self.doc, world, facts);
             let running = check::running_image_checks::check(group, &self.in_force, world, facts);
+            let mut first_covered = BTreeMap::new();
+            for service in world.members(group) {
+                for (key, _) in self.doc.covering(group, service) {
+                    first_covered.entry(key.clone()).or_insert_with(|| service.id.clone());
+                }
+            }
             self.judged = Some(PinsPreview {
+                first_covered,
                 images: effective(cluster, group, self),
                 running: gathered(running),
                 queries: None,

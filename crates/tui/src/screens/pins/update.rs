@@ -105,7 +105,7 @@ pub(crate) fn after_message(state: &mut State, moved: bool, effects: &mut Vec<Ef
     }
 }
 
-/// Opens the text once its data is complete. Later, follows changes of the pins in force; an edited text stays.
+/// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
 fn follow(screen: &mut PinsState, cluster: &ClusterState) {
     let world = &cluster.world;
     let Some(in_force) = world.knows_journal().then(|| world.history(&screen.group).pins().ok()).flatten() else {
@@ -150,9 +150,8 @@ fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
             effects.push(Effect::DropDraft { cluster, group });
         }
     } else if !text.saved.as_ref().is_some_and(|saved| text.editor.is(saved)) {
-        let now = text.editor.text();
-        text.saved = Some(now.clone());
-        effects.push(Effect::SaveDraft { cluster, group, text: now });
+        let text = pins::store_draft(text.saved.insert(text.editor.text()), text.in_force_text.as_deref());
+        effects.push(Effect::SaveDraft { cluster, group, text });
     }
 }
 
