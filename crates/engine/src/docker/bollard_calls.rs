@@ -118,7 +118,7 @@ impl Docker {
             let (http, prefix, auth) = (http.clone(), prefix.clone(), auth.clone());
             async move {
                 let request = mended(request, &prefix, auth).await?;
-                http.send(request).await.map_err(bollard::errors::Error::from)
+                http.send(request).await.map_err(|error| bollard::errors::Error::from(std::io::Error::other(error)))
             }
         };
         bollard::Docker::connect_with_custom_transport(
@@ -161,7 +161,10 @@ async fn limited<T>(
         Ok(Err(Error::DockerResponseServerError { status_code, message })) => {
             Err(DockerError::http(what, status_code, message.as_bytes()))
         }
-        Ok(Err(Error::HyperLegacyError { err })) => Err(failed(what, "the engine", &err)),
+        Ok(Err(Error::IOError { err })) => Err(match err.downcast() {
+            Ok(of_transport) => failed(what, "the engine", &of_transport),
+            Err(other) => DockerError::bad(what, other),
+        }),
         Ok(Err(error)) => Err(DockerError::bad(what, error)),
         Ok(Ok(told)) => Ok(told),
     }

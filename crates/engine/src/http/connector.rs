@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::select_ok;
+use futures_util::future::{BoxFuture, select_ok};
 use http::Uri;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::client::legacy::connect::{Connected, Connection as Pooled};
@@ -62,8 +62,12 @@ impl std::fmt::Debug for Connector {
 }
 
 impl Connector {
-    /// Connects to the server of a URI.
-    pub(crate) async fn connect(&self, uri: &Uri) -> Result<Connection, ConnectError> {
+    /// Connects to the server of a URI. The future is boxed, so that it is not compiled again for each crate that awaits it.
+    pub(crate) fn connect<'a>(&'a self, uri: &'a Uri) -> BoxFuture<'a, Result<Connection, ConnectError>> {
+        self.open(uri).boxed()
+    }
+
+    async fn open(&self, uri: &Uri) -> Result<Connection, ConnectError> {
         let refused = |address: String| |source| ConnectError::Refused { address, source };
         match self {
             Self::Unix(path) => {

@@ -49,15 +49,17 @@ impl RegistryTls {
             hosts.entry(authority.to_owned()).or_default().clone()
         };
         let none = || Arc::new(RootCertStore::empty());
-        let roots =
-            self.roots.get_or_init(|| async { blocking(|| Arc::new(system_roots())).await.unwrap_or_else(none) }).await;
+        let roots = self
+            .roots
+            .get_or_init(|| async { run_blocking(|| Arc::new(system_roots())).await.ok().unwrap_or_else(none) })
+            .await;
         if self.policy.is_insecure(authority) {
             let unchecked = || client_config(None).map(|it| with_http2(it.with_no_client_auth()));
             return cell.get_or_init(|| async { unchecked().map_err(|error| error.to_string()) }).await.clone();
         }
         cell.get_or_init(|| async {
             let (roots, folder) = (roots.clone(), self.certs.as_ref().map(|certs| certs.join(authority)));
-            blocking(move || make(&roots, folder.as_deref()))
+            run_blocking(move || make(&roots, folder.as_deref()))
                 .await
                 .unwrap_or(Err("pinnace is shutting down".to_owned()))
         })
@@ -70,11 +72,6 @@ impl TlsConfigProvider for RegistryTls {
     fn config<'a>(&'a self, authority: &'a str) -> BoxFuture<'a, TlsConfigResult> {
         Box::pin(self.of(authority))
     }
-}
-
-/// Runs file access on a blocking thread; `None` if the runtime is shutting down.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    run_blocking(work).await.ok()
 }
 
 fn make(roots: &Arc<RootCertStore>, folder: Option<&Path>) -> TlsConfigResult {
