@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Instant;
 
+use crate::lab::wait_for;
 use pinnace_core::image::{ImageRef, Platform};
 use pinnace_core::registry::LookupError;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
@@ -161,4 +162,35 @@ async fn a_name_that_does_not_resolve_is_known_as_such() {
     let why = registry.look(&nowhere).await;
     assert!(matches!(&why, Err(LookupError::Unreachable(text)) if text.contains("registry.invalid")), "{why:?}");
     assert!(registry.is_unresolved(&nowhere) && since.elapsed().as_secs() < 5, "{:?}", since.elapsed());
+}
+
+#[tokio::test]
+async fn a_real_registry_with_tls_is_asked_over_http2() {
+    let Some((plain, folder)) = lab("PINNACE_LAB_REGISTRY").zip(lab("PINNACE_LAB")) else { return };
+    let pushed = images(&["push", &format!("{plain}/it-registry/http2:1")]);
+    let host = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let server = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/engine/src/registry/testdata/server");
+    let log = tempfile::NamedTempFile::new().unwrap();
+    // A second server for the images of the lab's registry.
+    let _server = tokio::process::Command::new("docker-registry")
+        .args(["serve", &format!("{folder}/registry-plain/config.yml")])
+        .env("REGISTRY_HTTP_ADDR", &host)
+        .env("REGISTRY_HTTP_TLS_CERTIFICATE", format!("{server}.crt"))
+        .env("REGISTRY_HTTP_TLS_KEY", format!("{server}.key"))
+        .env("REGISTRY_LOG_ACCESSLOG_DISABLED", "false")
+        .stdout(log.reopen().unwrap())
+        .stderr(std::process::Stdio::null())
+        .kill_on_drop(true)
+        .spawn()
+        .unwrap();
+    wait_for("the registry", 60, || std::net::TcpStream::connect(&host).ok());
+    let registry = RegistryClient::new(insecure(&[&host]), CredentialStore::default());
+    let [found, missing] = ["1", "none"].map(|tag| image(&format!("{host}/it-registry/http2:{tag}")));
+    let (found, missing) = tokio::join!(registry.look(&found), registry.look(&missing));
+    assert_eq!(
+        (found.unwrap().digest.as_str(), missing),
+        (pushed["digest"].as_str().unwrap(), Err(LookupError::NotFound))
+    );
+    let requests = wait_for("the log", 60, || std::fs::read_to_string(&log).ok().filter(|log| log.contains("/none")));
+    assert!(requests.contains("HTTP/2.0") && !requests.contains("HTTP/1"), "{requests}");
 }
