@@ -282,6 +282,9 @@ impl FrameText {
 
     /// Gives the terminal a style, by the shorter of two ways: from the present one, or after a reset.
     fn set(&mut self, style: CellStyle) {
+        if self.style == Some(style) {
+            return;
+        }
         let after_reset = CellStyle::default().codes_to(style, self.depth);
         let after_reset = if after_reset.is_empty() { after_reset } else { format!("0;{after_reset}") };
         let codes = match self.style.replace(style) {

@@ -247,19 +247,17 @@ impl World {
     }
 
     fn regroup(&mut self) {
-        self.groups.clear();
+        let mut groups: HashMap<GroupKey, Vec<&Service>> = HashMap::new();
         for service in self.services.values() {
-            self.groups.entry(GroupKey::of(service)).or_default().push(service.id.clone());
+            groups.entry(GroupKey::of(service)).or_default().push(service);
         }
-        for group in self.groups.keys() {
-            if !self.hashes.contains_key(group) {
+        self.groups.clear();
+        for (group, mut members) in groups {
+            if !self.hashes.contains_key(&group) {
                 self.hashes.insert(group.clone(), group.hash());
             }
-        }
-        for ids in self.groups.values_mut() {
-            ids.shared_sort_by_cached_key(|id| {
-                self.services.get(id).map(|service| (member_of(service), service.name.clone()))
-            });
+            members.shared_sort_by_cached_key(|service| (member_of(service), &service.name));
+            self.groups.insert(group, members.iter().map(|service| service.id.clone()).collect());
         }
         self.count_all_missing();
     }

@@ -7,6 +7,7 @@ use pinnace_core::image::ImageRef;
 use pinnace_core::time::Time;
 
 use crate::state::ClusterState;
+use pinnace_core::swarm::Service;
 
 /// The time after which another failure of a registry counts.
 const APART: Duration = Duration::from_secs(10);
@@ -72,8 +73,8 @@ impl ClusterState {
 
     /// Returns the hosts of the registries that the cluster's services run from.
     pub(crate) fn registries(&self) -> BTreeSet<String> {
-        let images = self.world.services.values().filter_map(|service| ImageRef::parse(service.image()).ok());
-        images.map(|image| image.host).collect()
+        let images: BTreeSet<&str> = self.world.services.values().map(Service::image).collect();
+        images.into_iter().filter_map(|image| Some(ImageRef::parse(image).ok()?.host)).collect()
     }
 
     /// Returns the first registry in use that did not answer twice in a row, with its outage.

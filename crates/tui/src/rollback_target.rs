@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use pinnace_core::history::{
     CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, undoes_rollback, way_back,
@@ -32,12 +33,14 @@ pub struct RollbackTargetSummary {
     pub note: String,
 }
 
-/// The rollback of the selected service. It is searched for once after each message: the footer and the availability of several
+/// The rollback of the selected service. It is kept: the footer and the availability of several
 /// actions need it.
 #[derive(Clone, Debug)]
 pub struct SelectedRollback {
     cluster: ClusterId,
     service: String,
+    /// The time of the search.
+    at: Time,
     /// The result of the search.
     pub(crate) search: TargetSearch,
     /// Set if the service has no rollback target of its own and other images to choose from: none is proven to have run, or the
@@ -46,9 +49,14 @@ pub struct SelectedRollback {
     summary: Option<RollbackTargetSummary>,
 }
 
-/// Searches for the rollback target of the selected service.
-pub(crate) fn after_message(state: &mut State) {
-    state.rollback = selected_service(state).map(|selected| search(state, selected));
+/// The time for which keys alone lead to no new search: its note has an age.
+const KEPT: Duration = Duration::from_secs(1);
+
+/// Searches for the rollback target of the selected service, unless only keys came since the last search for it.
+pub(crate) fn after_message(state: &mut State, has_news: bool) {
+    let now = state.now;
+    state.rollback.take_if(|known| has_news || now.since(known.at) >= KEPT);
+    state.rollback = selected_rollback(state).map(Cow::into_owned);
 }
 
 /// Returns the rollback of the selected service; `None` if no service is selected.
@@ -70,6 +78,7 @@ fn search(state: &State, (one, group, service): (&ClusterState, GroupKey, &Servi
     SelectedRollback {
         cluster: Selection::of(state).cluster,
         service: service.id.clone(),
+        at: state.now,
         is_choice: has_none && had_others(&one.world, &group, service, state.now),
         search,
         summary,

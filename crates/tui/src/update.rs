@@ -81,10 +81,21 @@ pub struct DirtyFlags {
     rows: bool,
     /// Set if what is known of the swarm or of images changed.
     knowledge: bool,
+    /// Set if a message came that is not from the operator.
+    news: bool,
     /// Set if the screen of an image may show something else.
     image: bool,
     /// Set if something was put off until after the frame that an operator waits for.
     is_put_off: bool,
+}
+
+impl DirtyFlags {
+    fn note(&mut self, msg: &Msg) {
+        self.is_due = true;
+        self.news |= !matches!(msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_));
+        self.knowledge |= matches!(msg, Msg::Observed { .. } | Msg::QueryAnswered { .. } | Msg::LoggedIn { .. });
+        self.image |= matches!(msg, Msg::QueryAnswered { .. } | Msg::LoggedIn { .. } | Msg::Tick | Msg::Files { .. });
+    }
 }
 
 /// Takes a message in and returns its own effects. [`follow_up`] must be called before the next frame: what follows from
@@ -107,11 +118,7 @@ pub fn take_in(state: &mut State, stamped: ArrivedMsg) -> Vec<Effect> {
         // Nobody sees what a key would do.
         return effects;
     }
-    let due = &mut state.follow_up;
-    due.is_due = true;
-    due.knowledge |= matches!(stamped.msg, Msg::Observed { .. } | Msg::QueryAnswered { .. } | Msg::LoggedIn { .. });
-    due.image |=
-        matches!(stamped.msg, Msg::QueryAnswered { .. } | Msg::LoggedIn { .. } | Msg::Tick | Msg::Files { .. });
+    state.follow_up.note(&stamped.msg);
     match stamped.msg {
         Msg::Key(key) => press(state, key, &mut effects),
         Msg::Mouse(input) => mouse::take(state, input, &mut effects),
@@ -182,7 +189,8 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     }
     let is_awaited = state.fleet.is_awaited;
     fleet::settle_cursor(state);
-    if due.rows {
+    let rows_wait = due.rows && is_awaited && cluster_lists::can_wait(state);
+    if due.rows && !rows_wait {
         cluster_lists::refresh(state);
         crate::dialogs::palette::update::after_message(state);
     }
@@ -210,6 +218,11 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     node::after_message(state, due.knowledge);
     follow_cursor(state, due.knowledge);
     fleet::keep_in_view(state);
+    // The key may have scrolled to rows that were left for later.
+    if (rows_wait || cluster_lists::is_behind(state)) && cluster_lists::shows_old_rows(state) {
+        cluster_lists::refresh(state);
+        fleet::keep_in_view(state);
+    }
     history::keep_in_view(state);
     if !is_awaited {
         if due.rows || due.is_put_off {
@@ -217,11 +230,11 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
         }
         noting::after_message(state, &mut effects);
     }
-    rollback_target::after_message(state);
+    rollback_target::after_message(state, due.news || due.knowledge || !is_awaited);
     data_requests::watch(state, &mut effects);
     remembered::after_message(state, &mut effects);
     reading_time::after_message(state);
-    let is_behind = cluster_lists::is_behind(state);
+    let is_behind = rows_wait || cluster_lists::is_behind(state);
     state.follow_up.rows |= is_behind;
     state.follow_up.is_put_off |= is_awaited && (due.rows || due.knowledge || due.is_put_off);
     state.follow_up.is_due |= is_behind || state.follow_up.is_put_off;

@@ -53,3 +53,10 @@ pub struct Task {
     /// The time at which the task entered its state.
     pub since: Option<Time>,
 }
+
+impl Task {
+    /// Returns what tasks have in common that replace each other: a service, and a slot or, without one, a node.
+    pub fn series(&self) -> (&str, Option<u64>, Option<&str>) {
+        (&self.service, self.slot, self.node.as_deref().filter(|_| self.slot.is_none()))
+    }
+}

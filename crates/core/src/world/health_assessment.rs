@@ -1,6 +1,6 @@
 //! When the health of a service is assessed anew: once it was read, and as time passes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::ops::{Bound, RangeInclusive};
 
 use super::World;
@@ -52,7 +52,7 @@ impl World {
     /// Returns whether a task history follows the one that was read before. The engine removes the oldest tasks first: if an
     /// ended one was known, nothing after it is missing.
     pub(super) fn is_continued(&self, service: &str, tasks: &[Task]) -> bool {
-        let known: BTreeSet<&str> = self.tasks(service).iter().map(|task| task.id.as_str()).collect();
+        let known: HashSet<&str> = self.tasks(service).iter().map(|task| task.id.as_str()).collect();
         tasks.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()))
     }
 

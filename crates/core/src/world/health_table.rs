@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::World;
-use crate::swarm::{GroupKey, Health, HealthState, Service, TaskError, is_about_image};
+use crate::swarm::{GroupKey, Health, HealthState, Service, is_about_image};
 
 /// The health of each service, by its id.
 #[derive(Clone, Debug, Default)]
@@ -11,20 +11,24 @@ pub(super) struct HealthTable {
     by_service: HashMap<String, Health>,
     /// The number of services in each state; a state without any may be left out.
     counts: BTreeMap<HealthState, usize>,
-    /// The ids of the services with an error about their image.
-    image_errors: BTreeSet<String>,
+    /// The images that tasks cannot get, each with the number of services that have this error.
+    failed_images: BTreeMap<String, u64>,
     /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
     failing: BTreeSet<String>,
     /// The number of missing services of each group; one without any is left out.
     missing: BTreeMap<GroupKey, usize>,
 }
 
+fn failed_image(health: &Health) -> Option<&str> {
+    health.error.as_ref().filter(|error| is_about_image(&error.text)).map(|error| error.image.as_str())
+}
+
 impl HealthTable {
     pub fn insert(&mut self, id: String, health: Health) {
         self.remove(&id);
         *self.counts.entry(health.state).or_default() += 1;
-        if health.error.as_ref().is_some_and(|error| is_about_image(&error.text)) {
-            self.image_errors.insert(id.clone());
+        if let Some(image) = failed_image(&health) {
+            *self.failed_images.entry(image.to_owned()).or_default() += 1;
         }
         if health.state.is_loop() || matches!(health.state, HealthState::Failing | HealthState::Paused) {
             self.failing.insert(id.clone());
@@ -37,7 +41,10 @@ impl HealthTable {
         if let Some(count) = self.counts.get_mut(&old.state) {
             *count -= 1;
         }
-        self.image_errors.remove(id);
+        if let Some((image, count @ 2..)) = failed_image(&old).and_then(|image| self.failed_images.remove_entry(image))
+        {
+            self.failed_images.insert(image, count - 1);
+        }
         self.failing.remove(id);
     }
 
@@ -73,9 +80,9 @@ impl World {
         self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
     }
 
-    /// Returns the present errors of services about their images.
-    pub fn image_errors(&self) -> impl Iterator<Item = &TaskError> {
-        self.health.image_errors.iter().filter_map(|id| self.health(id)?.error.as_ref())
+    /// Iterates over the images that tasks cannot get at present, each once.
+    pub fn failed_images(&self) -> impl Iterator<Item = &String> {
+        self.health.failed_images.keys()
     }
 
     /// Returns the services whose tasks fail or keep ending, or whose rollout is paused for that.
@@ -105,7 +112,7 @@ mod tests {
             let mut task = sample::task("t", &web, "a", state, 60);
             task.error = error.into();
             observe(&mut world, Observation::Tasks { service: web.id.clone(), tasks: vec![task] });
-            assert_eq!((world.troubled(), world.image_errors().count()), (troubled, about_images), "{error}");
+            assert_eq!((world.troubled(), world.failed_images().count()), (troubled, about_images), "{error}");
         }
         assert_eq!(world.states().collect::<Vec<_>>(), [(HealthState::Ok, 1)]);
         observe(&mut world, Observation::GoneServices(vec![web.id]));

@@ -49,11 +49,12 @@ impl SeenCrashes {
             let oldest = tasks.iter().filter_map(|task| task.created).min().filter(|_| !is_whole);
             seen.complete_since = seen.complete_since.max(oldest.unwrap_or_default());
         }
-        for crash in crashes.iter().filter(|crash| !seen.counted.contains_key(&fingerprint(crash))) {
-            let at = crash.since.or(crash.created).unwrap_or(now);
-            *seen.by_minute.entry(at.0 / MINUTE).or_default() += 1;
+        for crash in crashes {
+            if seen.counted.insert(fingerprint(crash), now.0 / MINUTE).is_none() {
+                let at = crash.since.or(crash.created).unwrap_or(now);
+                *seen.by_minute.entry(at.0 / MINUTE).or_default() += 1;
+            }
         }
-        seen.counted.extend(crashes.into_iter().map(|crash| (fingerprint(crash), now.0 / MINUTE)));
         seen.counted.retain(|_, minute| *minute >= now.0 / MINUTE - KEPT);
         seen.known = tasks.iter().map(fingerprint).collect();
         seen.by_minute.retain(|minute, _| *minute >= (now.0 - HOUR) / MINUTE);

@@ -24,7 +24,8 @@ impl World {
     /// Drops the services that a list of all does not have, and adds their groups.
     pub(super) fn keep_only(&mut self, ids: &BTreeSet<String>, left: &mut BTreeSet<GroupKey>, now: Time) {
         self.services_read = true;
-        let lost = self.services.iter().filter(|(id, _)| !ids.contains(*id));
+        let is_same = self.services.keys().eq(ids);
+        let lost = self.services.iter().filter(|(id, _)| !is_same && !ids.contains(*id));
         let lost: Vec<_> = lost.map(|(id, service)| (id.clone(), GroupKey::of(service))).collect();
         // One that cannot be understood any more is missing as well.
         let is_whole = self.unreadable.get(&ApiList::Services).is_none_or(|count| *count == 0);
@@ -38,16 +39,21 @@ impl World {
 
     /// Adds or replaces services. Returns those that changed, and adds the groups that they left.
     pub(super) fn put_all(&mut self, services: Vec<Service>, left: &mut BTreeSet<GroupKey>, now: Time) -> Vec<String> {
-        let put = |service: Service| {
-            let is_new = self.services.get(&service.id) != Some(&service);
-            is_new.then(|| self.put(service, left, now))
-        };
-        services.into_iter().filter_map(put).collect()
+        services.into_iter().filter_map(|service| self.put(service, left, now)).collect()
     }
 
-    fn put(&mut self, service: Service, left: &mut BTreeSet<GroupKey>, now: Time) -> String {
+    /// Adds or replaces a service; returns its id if it changed.
+    fn put(&mut self, service: Service, left: &mut BTreeSet<GroupKey>, now: Time) -> Option<String> {
         let id = service.id.clone();
-        if let Some(old) = self.services.get(&id).filter(|old| old.image() != service.image()) {
+        let Some(old) = self.services.get_mut(&id) else {
+            self.groups_are_old = true;
+            self.services.insert(id.clone(), service);
+            return Some(id);
+        };
+        if *old == service {
+            return None;
+        }
+        if old.image() != service.image() {
             // Only if it is the previous spec did the last update replace it; else that happened at some time since.
             let is_previous = service.previous.as_ref().is_some_and(|previous| previous.image == old.image());
             let started = service.update.as_ref().and_then(|update| update.started).or(service.updated);
@@ -56,16 +62,16 @@ impl World {
             }
         }
         let place = |service: &Service| (GroupKey::of(service), member_of(service), service.name.clone());
-        let old = self.services.get(&id).map(place);
-        let new = place(&service);
-        self.groups_are_old |= old.as_ref() != Some(&new);
-        left.extend(old.map(|(group, ..)| group).filter(|group| *group != new.0));
-        let is_edited = self.services.get(&id).is_some_and(|old| service.is_edited_since(old));
-        let former = self.services.insert(id.clone(), service).filter(|_| is_edited);
-        if let Some((former, next)) = former.zip(self.services.get(&id)) {
+        let (before, after) = (place(old), place(&service));
+        self.groups_are_old |= before != after;
+        if before.0 != after.0 {
+            left.insert(before.0);
+        }
+        let (former, next) = (std::mem::replace(old, service), &*old);
+        if next.is_edited_since(&former) {
             self.former.note_edit(former, next, now);
         }
-        id
+        Some(id)
     }
 
     /// Drops services that were removed, and returns their groups.

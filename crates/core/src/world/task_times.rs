@@ -2,41 +2,29 @@
 //! engine was restarted (seen on 28.5).
 
 use std::cell::LazyCell;
+use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
+use crate::shared_code::SharedSort as _;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
-
-/// The place of a task among those of its service: its slot, or the node of a global service's task.
-type TaskPlace<'a> = (&'a str, Option<u64>, Option<&'a str>);
-
-fn place(task: &Task) -> TaskPlace<'_> {
-    (&task.service, task.slot, task.node.as_deref().filter(|_| task.slot.is_none()))
-}
 
 impl World {
     /// Corrects the times since when tasks are in their state: the first one seen counts, and none is later than it can be.
     pub(super) fn correct_times(&self, tasks: &mut [Task]) {
         // Thousands of tasks are listed at once: each is looked up, not searched for.
         let services: BTreeSet<&str> = tasks.iter().map(|task| task.service.as_str()).collect();
-        let known = services.into_iter().flat_map(|service| self.tasks(service));
-        let known: HashMap<&str, &Task> = known.map(|task| (task.id.as_str(), task)).collect();
-        let created = LazyCell::new(|| {
-            let mut created: HashMap<TaskPlace<'_>, BTreeSet<Time>> = HashMap::new();
-            for task in tasks.iter() {
-                created.entry(place(task)).or_default().extend(task.created);
-            }
-            created
-        });
-        let earliest = |task: &Task| {
+        let mut known: HashMap<&str, &Task> = HashMap::with_capacity(tasks.len());
+        known.extend(services.into_iter().flat_map(|service| self.tasks(service)).map(|task| (task.id.as_str(), task)));
+        let successors = LazyCell::new(|| successor_times(tasks));
+        let earliest = |(at, task): (usize, &Task)| {
             let known = known.get(task.id.as_str()).filter(|known| known.state == task.state);
-            let successor = || created.get(&place(task))?.iter().find(|at| Some(**at) > task.created).copied();
-            let latest = self.latest(task, successor);
+            let latest = self.latest(task, || successors[at]);
             [known.and_then(|known| known.since), latest, task.since].into_iter().flatten().min()
         };
-        let times: Vec<Option<Time>> = tasks.iter().map(earliest).collect();
+        let times: Vec<Option<Time>> = tasks.iter().enumerate().map(earliest).collect();
         for (task, since) in tasks.iter_mut().zip(times) {
             task.since = since;
         }
@@ -57,6 +45,19 @@ impl World {
         // It was told to stop when its successor was made.
         successor().map(|created| after(created, service))
     }
+}
+
+/// Returns for each task when the next one of its series was created.
+fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
+    let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
+    newest_first.shared_sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
+    let mut times = vec![None; tasks.len()];
+    for (&(next_at, next), &(at, task)) in newest_first.iter().zip(newest_first.iter().skip(1)) {
+        if next.series() == task.series() {
+            times[at] = if next.created > task.created { next.created } else { times[next_at] };
+        }
+    }
+    times
 }
 
 /// Returns the time at which a task has stopped that was told to at `told`.
@@ -101,6 +102,19 @@ mod tests {
         let rolled = |completed| Service { update: Some(status(completed)), ..service.clone() };
         assert_eq!(seen(&rolled(Some(ago(880))), &[Some(ago(5))]), Some(ago(880)), "the rollout waited for it");
         assert_eq!(seen(&rolled(Some(ago(905))), &[Some(ago(5))]), Some(ago(5)), "it came after the rollout");
+    }
+
+    #[test]
+    fn a_successor_is_the_next_younger_task_of_the_same_slot() {
+        let service = sample::service("web", "r/web:1");
+        let task = |(slot, created): (u64, Option<i64>)| Task {
+            slot: Some(slot),
+            created: created.map(Time),
+            ..sample::task("t", &service, "a", TaskState::Failed, 0)
+        };
+        let tasks = [(1, Some(5)), (2, Some(6)), (1, Some(9)), (1, Some(5)), (1, None), (1, Some(7))].map(task);
+        let expected = [Some(7), None, None, Some(7), Some(5), Some(9)].map(|at| at.map(Time));
+        assert_eq!(super::successor_times(&tasks), expected);
     }
 
     #[test]

@@ -200,10 +200,10 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
     }
     // With start-first, the old task still runs while its successors fail.
     let rank = |task: &Task| Reverse((task.desired == TaskState::Running, task.created));
-    tasks.shared_sort_by(|one, other| slot_of(one).cmp(&slot_of(other)).then_with(|| rank(one).cmp(&rank(other))));
+    tasks.shared_sort_by(|one, other| one.series().cmp(&other.series()).then_with(|| rank(one).cmp(&rank(other))));
     let mut count = 1;
     tasks.dedup_by(|task, kept| {
-        count = if slot_of(task) == slot_of(kept) { count + 1 } else { 1 };
+        count = if task.series() == kept.series() { count + 1 } else { 1 };
         count > KEPT
     });
     if tasks.len() < all {
@@ -215,11 +215,6 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
 const MANY: usize = 2000;
 /// The most tasks of one slot that are kept then.
 const KEPT: usize = 50;
-
-/// Returns what tasks have in common that replace each other: a service, and a slot or, for a global service, a node.
-fn slot_of(task: &Task) -> (&str, Option<u64>, Option<&str>) {
-    (&task.service, task.slot, task.node.as_deref().filter(|_| task.slot.is_none()))
-}
 
 #[cfg(test)]
 mod tests {

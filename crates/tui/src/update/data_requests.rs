@@ -148,9 +148,9 @@ fn causes(state: &mut State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let now = state.now;
     let Some(one) = state.clusters.get_mut(cluster) else { return BTreeSet::new() };
     let mut wants = BTreeSet::new();
-    for error in one.world.image_errors() {
-        let want = FactQuery::Image(error.image.clone());
-        let old = match one.facts.image(&error.image) {
+    for image in one.world.failed_images() {
+        let want = FactQuery::Image(image.clone());
+        let old = match one.facts.image(image) {
             Fact::Known { at, .. } | Fact::Failed { at, .. } => now.since(*at) >= AGAIN,
             Fact::Unknown | Fact::Pending => false,
         };

@@ -12,7 +12,7 @@ use pinnace_tui::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 use pinnace_tui::screens::fleet::rows::{Badge, FleetRow, FleetRowsInput, ServiceRow, build};
 use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::{follow_up, is_behind, update};
+use pinnace_tui::update::{follow_up, is_behind, take_in, update};
 
 use crate::fixture::{self, One, bad_night, console, not_found, press, six_nodes};
 use crate::scenario::{image_info, pins, resolved, send};
@@ -73,6 +73,28 @@ fn a_thousand_events_keep_no_key_waiting() {
     assert!(built(&state) - before < 150, "{} rows before the key's frame", built(&state) - before);
     settle(&mut state);
     assert!(state.fleet.list.rows.iter().all(is_new));
+}
+
+#[test]
+fn a_key_waits_only_for_the_rows_that_it_shows() {
+    let mut state = thousand();
+    press(&mut state, "j");
+    settle(&mut state);
+    let before = built(&state);
+    let mut services: Vec<_> = state.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
+    services.retain(|service| service.name.starts_with("s9"));
+    for service in &mut services {
+        service.places.image = "r.example/app:2".into();
+    }
+    let msg = Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(services)] };
+    let at = state.now;
+    take_in(&mut state, ArrivedMsg { at, msg });
+    press(&mut state, "j");
+    assert_eq!(built(&state), before, "the news are about the end of the list");
+    assert!(is_behind(&state));
+    press(&mut state, "G");
+    let mut shown = state.fleet.list.rows[state.fleet.top..].iter().filter_map(FleetRow::service);
+    assert!(shown.all(|row| row.image == "r.example/app:2"), "nothing on the screen is old");
 }
 
 #[test]

@@ -25,7 +25,11 @@ fn counted_keys(state: &mut State) {
 fn press_keys_in(services: usize, are_failing: bool) {
     let service = |at: usize| {
         let one = One::new(&format!("s{}_x{at}", at / 10), "r.example/app:1", 1).stack(&format!("s{}", at / 10));
-        if are_failing { one.task("mgr-1", TaskState::Failed, 60, "exit 1") } else { one.up("mgr-1", 3600) }
+        if are_failing {
+            one.task("mgr-1", TaskState::Rejected, 60, "No such image: r.example/app:1")
+        } else {
+            one.up("mgr-1", 3600)
+        }
     };
     let mut state = console(120, 40, fixture::seen((1..=services).map(service).collect(), six_nodes(), Vec::new()));
     press(&mut state, "j j k");

@@ -6,7 +6,6 @@
 mod outdated;
 
 use std::cell::RefCell;
-use std::collections::HashSet;
 
 use crate::banner::problem;
 use crate::clusters::ClusterId;
@@ -14,7 +13,6 @@ use crate::screens::fleet::list_parts::{self, ListPart};
 use crate::screens::fleet::marks::Marks;
 use crate::screens::fleet::moved_cursor::{GoneRow, name_of};
 use crate::screens::fleet::node_pane::hold_node;
-use crate::screens::fleet::placed_rows::rows_on;
 use crate::screens::fleet::rows::{
     self, ClusterRow, FleetRow, FleetRowId, FleetRowsInput, FleetSummary, Fold, Folds, ListRows, RowCache,
 };
@@ -23,10 +21,11 @@ use crate::screens::fleet::update::page;
 use crate::selection::Selection;
 use crate::state::State;
 use pinnace_core::shared_code::SharedSort as _;
-use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState};
+use pinnace_core::swarm::{HealthState, Node, NodeState};
 use pinnace_core::world::{ConnectionState, World};
 
-pub(crate) use outdated::{outdate, outdate_all, outdate_groups, outdate_images};
+use outdated::groups_in_view;
+pub(crate) use outdated::{can_wait, is_behind, outdate, outdate_all, outdate_groups, outdate_images, shows_old_rows};
 
 /// The rows of a cluster, with what the operator chose for them.
 #[derive(Clone, Debug, Default)]
@@ -275,18 +274,6 @@ pub(crate) fn refresh(state: &mut State) {
             select(state, place.min(rows(state).count().saturating_sub(1)));
         }
     }
-}
-
-/// Returns the groups of a cluster that have a row on the screen.
-fn groups_in_view(state: &State, cluster: ClusterId) -> HashSet<GroupKey> {
-    let top = state.fleet.top;
-    let shown = rows_on(state, top..top + page(state));
-    shown.into_iter().filter(|row| row.cluster == cluster).filter_map(|row| row.row.group().cloned()).collect()
-}
-
-/// Returns whether some rows are still old, because too many changed at once.
-pub(crate) fn is_behind(state: &State) -> bool {
-    lists(state).any(|(_, list)| list.cache.is_behind())
 }
 
 /// Builds the rows of a cluster; if all clusters are listed, with a heading above them.

@@ -71,9 +71,14 @@ impl ServiceState {
         Self { cluster, service, name, group, tab, scroll, order: None, placement: None, all_nodes: false }
     }
 
+    /// Returns the places of the tasks in the world's list, in the order of the table.
+    pub(crate) fn task_order(&self, world: &World) -> Arc<[usize]> {
+        self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service))
+    }
+
     /// Returns the tasks in the order of the table.
     pub(crate) fn tasks<'a>(&self, world: &'a World) -> impl Iterator<Item = &'a Task> + use<'a> {
-        let order = self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service));
+        let order = self.task_order(world);
         let tasks = world.tasks(&self.service);
         (0..order.len()).filter_map(move |at| tasks.get(order[at]))
     }

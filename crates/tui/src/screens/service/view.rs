@@ -59,21 +59,31 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
     tabs(frame, list, screen, theme);
     let page = usize::from(list.height.saturating_sub(2));
     let inner = Rect { y: list.y + 2, height: list.height.saturating_sub(2), ..list };
-    let (heading, lines) = match screen.tab {
+    let paged = |(heading, lines): (Line<'static>, Vec<Line<'static>>)| {
+        let top = first_line(screen, page, lines.len());
+        (heading, (top, lines.into_iter().skip(top).take(page).collect()))
+    };
+    let (heading, (top, lines)) = match screen.tab {
         ServiceTab::Tasks => task_lines(cluster, screen, state, theme, (room, page)),
-        ServiceTab::Settings => (Line::default(), setting_lines(cluster, screen, theme, room)),
-        ServiceTab::Changes => change_lines(cluster, screen, state, theme, room),
-        ServiceTab::Placement => placement_view::view(screen, state, theme, room),
+        ServiceTab::Settings => paged((Line::default(), setting_lines(cluster, screen, theme, room))),
+        ServiceTab::Changes => paged(change_lines(cluster, screen, state, theme, room)),
+        ServiceTab::Placement => paged(placement_view::view(screen, state, theme, room)),
     };
     draw(frame, list, 1, &heading);
-    // The page may be lower than at the last motion.
-    let top = layout::scrolled(screen.scroll.top, (screen.scroll.at, 1), page, lines.len());
-    for (at, line) in lines.iter().enumerate().skip(top).take(page) {
-        draw(frame, inner, at - top, line);
-        if at == screen.scroll.at {
-            select(frame, inner, at - top, 1, theme, true);
+    for (row, line) in lines.iter().enumerate() {
+        draw(frame, inner, row, line);
+        if top + row == screen.scroll.at {
+            select(frame, inner, row, 1, theme, true);
         }
     }
+}
+
+/// The lines of a tab that are in view, with the number of lines above them.
+type TabPage = (usize, Vec<Line<'static>>);
+
+/// Returns the first of `total` lines that is in view. The page may be lower than at the last motion.
+fn first_line(screen: &ServiceState, page: usize, total: usize) -> usize {
+    layout::scrolled(screen.scroll.top, (screen.scroll.at, 1), page, total)
 }
 
 fn tabs(frame: &mut Frame<'_>, area: Rect, screen: &ServiceState, theme: &Theme) {
@@ -107,22 +117,20 @@ fn task_lines(
     state: &State,
     theme: &Theme,
     (room, page): (usize, usize),
-) -> (Line<'static>, Vec<Line<'static>>) {
+) -> (Line<'static>, TabPage) {
     let table = tasks_table(cluster, state, room);
-    let all: Vec<_> = screen.tasks(&cluster.world).collect();
-    // A service can have thousands of tasks: those out of view stay blank.
-    let top = layout::scrolled(screen.scroll.top, (screen.scroll.at, 1), page, all.len());
-    let mut lines = vec![Line::default(); all.len()];
-    for (at, line) in lines.iter_mut().enumerate().skip(top).take(page) {
-        let place = |at: usize| tasks::place(&cluster.world, all[at]);
-        *line = table.line(&TaskRow { task: all[at], first: at == 0 || place(at - 1) != place(at) }, theme);
-    }
-    if lines.is_empty() {
+    let (all, order) = (cluster.world.tasks(&screen.service), screen.task_order(&cluster.world));
+    let task = |at: usize| all.get(*order.get(at)?);
+    let place = |at: usize| task(at).map(|task| tasks::place(&cluster.world, task));
+    let row = |at: usize| Some(TaskRow { task: task(at)?, first: at == 0 || place(at - 1) != place(at) });
+    let top = first_line(screen, page, order.len());
+    let mut lines: Vec<_> = (top..top + page).filter_map(row).map(|row| table.line(&row, theme)).collect();
+    if order.is_empty() {
         let is_gone = !cluster.world.services.contains_key(&screen.service);
         let is_known = is_gone || cluster.world.knows_history(&screen.service);
         lines.push(nothing(if is_known { "no tasks" } else { "reading its tasks …" }, theme, room));
     }
-    (table.heading(theme), lines)
+    (table.heading(theme), (top, lines))
 }
 
 /// Builds the line that stands for an empty list.

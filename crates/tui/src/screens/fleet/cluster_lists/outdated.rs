@@ -1,13 +1,18 @@
 //! Which rows are out of date after something changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use super::all_lists;
+use super::{ListRoom, all_lists, lists};
 use crate::clusters::ClusterId;
+use crate::screens::fleet::placed_rows::rows_on;
+use crate::screens::fleet::update::page;
 use crate::state::{ClusterState, State};
 use pinnace_core::check::running_image_checks::is_concerned;
 use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::{GroupKey, Service};
+
+/// The number of rows from which putting them together again delays a key noticeably.
+const LONG: usize = 500;
 
 /// Notes that the rows of a cluster are out of date. Returns whether they are on the screen.
 pub(crate) fn outdate(state: &mut State, cluster: ClusterId) -> bool {
@@ -56,4 +61,30 @@ pub(crate) fn outdate_all(state: &mut State) {
     for list in all_lists(&mut state.fleet) {
         (list.is_current, list.is_counted) = (false, false);
     }
+}
+
+/// Returns the groups of a cluster that have a row on the screen.
+pub(super) fn groups_in_view(state: &State, cluster: ClusterId) -> HashSet<GroupKey> {
+    let top = state.fleet.top;
+    let shown = rows_on(state, top..top + page(state));
+    shown.into_iter().filter(|row| row.cluster == cluster).filter_map(|row| row.row.group().cloned()).collect()
+}
+
+/// Returns whether some rows are still old, because too many changed at once.
+pub(crate) fn is_behind(state: &State) -> bool {
+    lists(state).any(|(_, list)| list.cache.is_behind())
+}
+
+/// Returns whether a row on the screen is out of date.
+pub(crate) fn shows_old_rows(state: &State) -> bool {
+    lists(state).any(|(cluster, list)| groups_in_view(state, cluster).iter().any(|group| list.cache.is_old(group)))
+}
+
+/// Returns whether the rows can be rebuilt after the frame that an operator waits for: the list is long, and the news are about
+/// groups out of sight. With a filter, the cache does not know which groups those are.
+pub(crate) fn can_wait(state: &State) -> bool {
+    lists(state).map(|(_, list)| list.rows.len()).sum::<usize>() >= LONG
+        && state.fleet.filter.is_empty()
+        && ListRoom::of(state) == state.fleet.room
+        && !shows_old_rows(state)
 }

@@ -80,6 +80,11 @@ impl RowCache {
         Some(Arc::clone(&known.summary))
     }
 
+    /// Returns whether something in a group changed since its rows were built.
+    pub(crate) fn is_old(&self, group: &GroupKey) -> bool {
+        self.groups.get(group).is_none_or(|known| known.is_old)
+    }
+
     pub(super) fn keep_group(&mut self, group: &GroupKey, summary: &Arc<GroupSummary>) {
         let known = CachedGroup { is_old: false, summary: Arc::clone(summary), rows: None };
         self.groups.insert(group.clone(), known);
