@@ -12,6 +12,7 @@ use super::several_clusters::{choose, exit_of, is_outside_swarms};
 use super::{Exit, apply::counted};
 use pinnace_core::image::RefError;
 use pinnace_core::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
+use pinnace_core::journal::short_id;
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
@@ -138,7 +139,7 @@ fn to_wire(one: &ClusterSearch) -> SearchedCluster {
 }
 
 fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
-    let mut rows = vec![["CLUSTER", "SERVICE", "STATE", "SINCE", "NODES", "BY"].map(str::to_owned).to_vec()];
+    let mut rows = vec![["CLUSTER", "GROUP", "SERVICE", "STATE", "SINCE", "NODES", "BY"].map(str::to_owned).to_vec()];
     for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
         for one in &result.found {
             rows.push(row(cluster, one));
@@ -203,15 +204,20 @@ fn row(cluster: &str, one: &ImageUse) -> Vec<String> {
     let since = one.since.map(when).unwrap_or_default();
     let since = if one.state == ImageUseState::Earlier { format!("until {since}") } else { since };
     let by = if one.by.is_empty() { "not known" } else { &one.by };
-    let by = if one.state == ImageUseState::Earlier { "" } else { by };
+    let by = match &one.change {
+        _ if one.state == ImageUseState::Earlier => String::new(),
+        Some(change) => format!("{by}, change {}", short_id(change)),
+        None => by.to_owned(),
+    };
     let nodes = one.nodes.join(",");
     vec![
         cluster.to_owned(),
+        one.group.to_string(),
         one.service.clone(),
         one.state.label().to_owned(),
         since.trim().to_owned(),
         nodes,
-        by.to_owned(),
+        by,
     ]
 }
 

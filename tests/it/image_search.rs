@@ -56,3 +56,19 @@ fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named(
     assert_eq!(search(&[&old.digest]), [("earlier".to_owned(), service.clone())]);
     assert_eq!(search(&["--base", &base.text]), running);
 }
+
+#[test]
+fn a_package_of_one_platform_is_found_and_a_platform_without_a_list_is_named() {
+    let Some(lab) = Lab::get() else { return };
+    let platforms = ["--platform=linux/amd64", "--platform=linux/arm64", "--platform=linux/s390x"];
+    let packages = ["--package=amd64:openssl=3.0.17", "--package=arm64:openssl=3.0.16"];
+    let image = lab.push("it/where/packages:1", "sleep", &[&platforms[..], &packages].concat());
+    let group = Group::new(&lab, "stack", |name| vec![part(name, "app", &image.pinned(), 1)]);
+    group.wait_until_up();
+    let search = |package: &str| lab.program(1).run(&["where", "--package", package]).exit(0).out;
+    let said = search("openssl@3.0.16");
+    assert!(said.contains(&group.services[0]) && said.contains("openssl 3.0.16 on linux/arm64"), "{said}");
+    let said = search("zlib");
+    let unknown = format!("not known for {}: it has no list of its packages (SBOM) for linux/s390x", group.services[0]);
+    assert!(said.contains(&unknown), "{said}");
+}

@@ -195,11 +195,12 @@ def push(ref, behaviour="sleep", platform=None, index=None, format=None, attesta
          annotate="both", base=None, base_name=None, base_digest=None, created=CREATED, no_cmd=False, cmd=None,
          entrypoint=None, user=None, env=None, expose=None, volume=None, workdir=None, stop_signal="SIGKILL", health=None,
          file=None, size=0, filler="filler", compress="gzip", layer_from=None, seed=None, missing_layer=False,
-         missing_child=False, broken_config=False, auth=None):
-    """Makes an image and pushes it. Lists: platform, label, annotation, env, expose, volume, file; cmd and entrypoint too."""
+         missing_child=False, broken_config=False, auth=None, package=None):
+    """Makes an image and pushes it. Lists: platform, label, annotation, env, expose, volume, file, package; cmd and entrypoint too."""
     host, repo, tag = split_ref(ref)
     to = registry(host, auth)
     platforms = platform or ["linux/amd64"]
+    attestation = attestation or package
     if index is None and (len(platforms) > 1 or attestation):
         index = "oci"
     types = TYPES[index or format or "docker"]
@@ -257,7 +258,7 @@ def push(ref, behaviour="sleep", platform=None, index=None, format=None, attesta
     result = dict(children[0])
     if index:
         entries = [{k: child[k] for k in ("mediaType", "digest", "size", "platform")} for child in children]
-        entries += [attestation_for(to, repo, child) for child in children if attestation]
+        entries += [attestation_for(to, repo, child, package or []) for child in children if attestation]
         whole = {"schemaVersion": 2, "mediaType": types["index"], "manifests": entries}
         if annotations and index == "oci" and annotate in ("index", "both"):
             whole["annotations"] = annotations
@@ -293,16 +294,23 @@ def base_of(to, repo, layer_from, platform, types):
     return layers, config["rootfs"]["diff_ids"]
 
 
-def attestation_for(to, repo, child):
-    """The entry that BuildKit adds to an index for the provenance of one of its images."""
+def attestation_for(to, repo, child, packages):
+    """The entry that BuildKit adds to an index for the provenance of one of its images, and for those of the packages
+    (ARCHITECTURE:NAME=VERSION) that are of its architecture."""
     oci = TYPES["oci"]
-    statement = to_json({"_type": "https://in-toto.io/Statement/v0.1", "predicateType": "https://slsa.dev/provenance/v0.2",
-                         "subject": [{"name": "_", "digest": {"sha256": child["digest"][7:]}}], "predicate": {}})
+    own = pairs([text.partition(":")[2] for text in packages if text.startswith(child["platform"]["architecture"] + ":")])
+    predicates = {"https://slsa.dev/provenance/v0.2": {}}
+    if own:
+        listed = [{"name": name, "versionInfo": version} for name, version in own.items()]
+        predicates["https://spdx.dev/Document"] = {"spdxVersion": "SPDX-2.3", "packages": listed}
+    statements = {kind: to_json({"_type": "https://in-toto.io/Statement/v0.1", "predicateType": kind,
+                                 "subject": [{"name": "_", "digest": {"sha256": child["digest"][7:]}}], "predicate": predicate})
+                  for kind, predicate in predicates.items()}
     config = to_json({"architecture": "unknown", "os": "unknown", "config": {},
-                      "rootfs": {"type": "layers", "diff_ids": [sha256(statement)]}})
-    layer = to.put_blob(repo, statement, "application/vnd.in-toto+json")
-    layer["annotations"] = {"in-toto.io/predicate-type": "https://slsa.dev/provenance/v0.2"}
-    manifest = {"schemaVersion": 2, "mediaType": oci["manifest"], "layers": [layer],
+                      "rootfs": {"type": "layers", "diff_ids": [sha256(text) for text in statements.values()]}})
+    layers = [{**to.put_blob(repo, text, "application/vnd.in-toto+json"), "annotations": {"in-toto.io/predicate-type": kind}}
+              for kind, text in statements.items()]
+    manifest = {"schemaVersion": 2, "mediaType": oci["manifest"], "layers": layers,
                 "config": to.put_blob(repo, config, oci["config"])}
     return {**to.put_manifest(repo, None, manifest), "platform": {"os": "unknown", "architecture": "unknown"},
             "annotations": {"vnd.docker.reference.type": "attestation-manifest", "vnd.docker.reference.digest": child["digest"]}}
@@ -357,6 +365,7 @@ def main():
     one.add_argument("--behaviour", default="sleep")
     for option in ("platform", "label", "annotation", "env", "expose", "volume", "file"):
         one.add_argument("--" + option, action="append", help="may be repeated")
+    one.add_argument("--package", action="append", help="ARCHITECTURE:NAME=VERSION, listed in an attestation; may be repeated")
     one.add_argument("--index", choices=TYPES, help="default: oci for several platforms or an attestation, else none")
     one.add_argument("--format", choices=TYPES, help="of a single manifest; default docker")
     one.add_argument("--annotate", choices=("index", "manifest", "both"), default="both", help="where annotations stand")

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use crate::image::{Digest, ImageRef};
 use crate::image_search::SearchSubject;
 use crate::registry::{
-    BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, PackageList, ResolvedImage, Undecided, base_verdict,
-    is_layered_on, names_base,
+    BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, PlatformPackages, ResolvedImage, Undecided,
+    base_verdict, is_layered_on, names_base,
 };
 
 /// The result of a comparison.
@@ -154,18 +154,39 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
     }
 }
 
-/// Searches the list of packages that the builder attached to the image.
+/// Searches the lists of packages that the builder attached to the image. A package of any platform counts: nobody knows on
+/// which nodes a task will run.
 fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &Facts) -> MatchResult {
     let text = image.by_digest(digest_of(image)?);
     let (list, _) = answer(facts.packages(&text), image, || FactQuery::Packages(text.clone()))?;
-    let PackageList::Listed(packages) = &**list else {
-        return Err(ImageMatch::Unknown("it has no list of its packages (SBOM)".to_owned()));
-    };
-    let named = packages.iter().filter(|package| package.name.eq_ignore_ascii_case(name));
-    let found: BTreeSet<&str> = named
-        .map(|package| package.version.as_str())
-        .filter(|has| version.is_none_or(|wanted| *has == wanted))
-        .collect();
-    let versions = found.iter().copied().collect::<Vec<_>>().join(", ");
-    Ok(decided(!found.is_empty(), format!("{name} {versions}").trim_end()))
+    let (mut versions, mut with, mut unlisted) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+    for PlatformPackages { platform, packages } in &list.0 {
+        unlisted.extend(packages.is_none().then_some(platform.as_str()));
+        let named = packages.iter().flatten().filter(|package| package.name.eq_ignore_ascii_case(name));
+        for package in named.filter(|package| version.is_none_or(|wanted| is_version(&package.version, wanted))) {
+            versions.insert(package.version.as_str());
+            with.insert(platform.as_str());
+        }
+    }
+    let joined = |texts: &BTreeSet<&str>| texts.iter().copied().collect::<Vec<_>>().join(", ");
+    if !with.is_empty() {
+        let found = format!("{name} {}", joined(&versions)).trim_end().to_owned();
+        let is_everywhere = list.0.iter().all(|one| with.contains(one.platform.as_str()));
+        return Ok(ImageMatch::Yes(if is_everywhere { found } else { format!("{found} on {}", joined(&with)) }));
+    }
+    let reason = "it has no list of its packages (SBOM)";
+    match unlisted.len() {
+        count if count == list.0.len() => Err(ImageMatch::Unknown(reason.to_owned())),
+        0 => Ok(ImageMatch::No),
+        _ => Err(ImageMatch::Unknown(format!("{reason} for {}", unlisted.join(", ")))),
+    }
+}
+
+/// Returns whether a package has a version, or one that continues it: distributions add an epoch and their own revision, as in
+/// `1:3.0.16-1~deb12u1` (Debian Policy 5.6.12).
+fn is_version(has: &str, wanted: &str) -> bool {
+    let upstream = has.split_once(':').map_or(has, |(_, rest)| rest).trim_start_matches('v');
+    let continues =
+        |text: &str| text.strip_prefix(wanted).is_some_and(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()));
+    continues(has) || continues(upstream)
 }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use super::matching::{ImageMatch, match_image};
 use super::*;
 use crate::image::Digest;
-use crate::registry::{FactSource, FactUpdate, ImageInfo, LookupError, Package, PackageList, ResolvedImage};
+use crate::registry::{
+    FactSource, FactUpdate, ImageInfo, LookupError, Package, PackageList, PlatformPackages, ResolvedImage,
+};
 use crate::sample::{NOW, node, places, service, task};
 use crate::swarm::TaskState;
 use crate::world::Observation;
@@ -153,11 +155,16 @@ fn by_base_image() {
 fn by_package() {
     let mut facts = Facts::default();
     let package = |name: &str, version: &str| Package { name: name.to_owned(), version: version.to_owned() };
+    let on = |platform: &str, packages| PlatformPackages { platform: format!("linux/{platform}"), packages };
+    let usual = || on("amd64", Some(vec![package("openssl", "3.0.17"), package("@types/node", "22.1")]));
     for (nth, list) in [
-        (1, PackageList::Listed(vec![package("openssl", "3.0.17"), package("@types/node", "22.1")])),
-        (2, PackageList::Missing),
+        (1, vec![usual()]),
+        (2, vec![on("amd64", None)]),
+        (4, vec![usual(), on("arm64", Some(vec![package("openssl", "1:3.0.16-1~deb12u1")]))]),
+        (5, vec![usual(), on("arm64", None)]),
+        (6, Vec::new()),
     ] {
-        let fact = Fact::Known { value: Arc::new(list), at: NOW, via: FactSource::Registry };
+        let fact = Fact::Known { value: Arc::new(PackageList(list)), at: NOW, via: FactSource::Registry };
         facts.take(FactUpdate::Packages(format!("api@{}", digest(nth)), fact));
     }
     for (package, runs, expected) in [
@@ -169,6 +176,13 @@ fn by_package() {
         ("ssl", 1, "no"),
         ("openssl", 2, "? it has no list of its packages (SBOM)"),
         ("openssl", 3, "open"),
+        ("openssl@3.0.16", 4, "yes"),
+        ("openssl@3.0", 4, "yes"),
+        ("openssl@3.0.1", 4, "no"),
+        ("zlib", 4, "no"),
+        ("openssl", 5, "yes"),
+        ("zlib", 5, "? it has no list of its packages (SBOM) for linux/arm64"),
+        ("zlib", 6, "? it has no list of its packages (SBOM)"),
     ] {
         let image = format!("api:1@{}", digest(runs));
         assert_eq!(

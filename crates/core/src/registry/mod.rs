@@ -17,7 +17,7 @@ pub use facts::{FactUpdate, Facts};
 pub use files::{FileEntry, FileKind, ImageFilesState, LayerReadProgress};
 pub use image_info::{BuildStep, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
 pub use lookup_error::LookupError;
-pub use package_list::{Package, PackageList};
+pub use package_list::{Package, PackageList, PlatformPackages};
 pub use version_manifest::{
     POSTGRES, REPOSITORY_HOST, Stability, VersionEntry, VersionManifest, VersionManifestError, VersionManifestOrigin,
 };

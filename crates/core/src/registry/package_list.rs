@@ -5,13 +5,17 @@ use serde::Deserialize;
 use crate::sanitize::clean;
 use crate::shared_code::SharedSort as _;
 
-/// The list of the packages that an image contains.
+/// The packages of each platform of an image; none if it has no index, which is where builders attach them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PackageList(pub Vec<PlatformPackages>);
+
+/// The packages of one image of an index. Those of another platform can have other versions, or be other packages.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum PackageList {
-    /// The builder attached no list.
-    Missing,
-    /// The packages of one platform.
-    Listed(Vec<Package>),
+pub struct PlatformPackages {
+    /// The platform, such as `linux/arm64`.
+    pub platform: String,
+    /// The packages, sorted; `None` if the builder attached no list.
+    pub packages: Option<Vec<Package>>,
 }
 
 /// A package in an image.
@@ -41,18 +45,18 @@ struct SpdxPackage {
     version: String,
 }
 
-impl PackageList {
+impl Package {
     /// Reads the packages from an in-toto statement with an SPDX document.
     ///
     /// # Errors
     /// If the text is none.
-    pub fn read(statement: &[u8]) -> Result<Self, serde_json::Error> {
+    pub fn read_all(statement: &[u8]) -> Result<Vec<Self>, serde_json::Error> {
         let read: SpdxStatement = serde_json::from_slice(statement)?;
-        let package = |one: SpdxPackage| Package { name: clean(&one.name), version: clean(&one.version) };
-        let mut packages: Vec<Package> = read.predicate.packages.into_iter().map(package).collect();
+        let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };
+        let mut packages: Vec<Self> = read.predicate.packages.into_iter().map(package).collect();
         packages.shared_sort();
         packages.dedup();
-        Ok(Self::Listed(packages))
+        Ok(packages)
     }
 }
 
@@ -68,7 +72,7 @@ mod tests {
                 {"name":"openssl","SPDXID":"b","versionInfo":"3.0.17-1~deb12u2"},{"name":"adduser","SPDXID":"c"}]}}"#;
         let package = |name: &str, version: &str| Package { name: name.to_owned(), version: version.to_owned() };
         let all = vec![package("adduser", ""), package("openssl", "3.0.17-1~deb12u2")];
-        assert_eq!(PackageList::read(text.as_bytes()).unwrap(), PackageList::Listed(all));
-        assert!(PackageList::read(br#"{"predicate":{"buildType":"x"}}"#).is_err(), "another kind of statement");
+        assert_eq!(Package::read_all(text.as_bytes()).unwrap(), all);
+        assert!(Package::read_all(br#"{"predicate":{"buildType":"x"}}"#).is_err(), "another kind of statement");
     }
 }

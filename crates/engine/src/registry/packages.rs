@@ -6,7 +6,7 @@ use super::RegistryClientInner;
 use super::image_requests::ManifestAnswer;
 use super::manifest_parser::Manifest;
 use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::registry::{LookupError, PackageList};
+use pinnace_core::registry::{IndexEntry, LookupError, Package, PackageList, PlatformPackages};
 
 /// The kind of an index entry that holds attestations.
 const ATTESTATION: &str = "attestation-manifest";
@@ -16,20 +16,36 @@ const PREDICATE: (&str, &str) = ("in-toto.io/predicate-type", "https://spdx.dev/
 const LARGEST: usize = 128 << 20;
 
 impl RegistryClientInner {
-    /// Reads the packages of an image: for linux/amd64, else for the first platform that the index lists.
+    /// Reads the packages of each platform of an image.
     pub(super) async fn list_packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
         let digest = match &image.digest {
             Some(digest) => digest.clone(),
             None => self.learn(image).await?.digest,
         };
         let top = self.manifest(image, &digest, ManifestAnswer::NotAsked).await?;
-        let Manifest::Index(index) = &*top else { return Ok(PackageList::Missing) };
-        let chosen = index.chosen().map(|entry| &entry.digest);
-        let mut attestations = index.entries.iter().filter(|entry| entry.kind == ATTESTATION);
-        let Some(attestation) = attestations.find(|entry| entry.subject.is_none() || entry.subject.as_ref() == chosen)
-        else {
-            return Ok(PackageList::Missing);
-        };
+        let Manifest::Index(index) = &*top else { return Ok(PackageList::default()) };
+        // An attestation that names no image can only be attributed if there is just one.
+        let is_alone = index.images().count() == 1;
+        let mut platforms = Vec::new();
+        for entry in index.images() {
+            let is_about =
+                |other: &&IndexEntry| other.subject.as_ref().map_or(is_alone, |about| *about == entry.digest);
+            let packages = match index.entries.iter().filter(|other| other.kind == ATTESTATION).find(is_about) {
+                Some(attestation) => self.attested_packages(image, attestation).await?,
+                None => None,
+            };
+            let platform = entry.platform.as_ref().map_or_else(|| "any platform".to_owned(), ToString::to_string);
+            platforms.push(PlatformPackages { platform, packages });
+        }
+        Ok(PackageList(platforms))
+    }
+
+    /// Reads the packages in an attestation; `None` if it lists none.
+    async fn attested_packages(
+        &self,
+        image: &ImageRef,
+        attestation: &IndexEntry,
+    ) -> Result<Option<Vec<Package>>, LookupError> {
         let path = format!("manifests/{}", attestation.digest);
         let accept = super::manifest_parser::accepted();
         let body = self.get_checked(image, &path, &accept, &attestation.digest, super::image_requests::MOST).await?;
@@ -39,9 +55,10 @@ impl RegistryClientInner {
             notes.get(PREDICATE.0).is_some_and(|kind| kind == PREDICATE.1)
         };
         let list = manifest.layers.iter().find(|layer| layer.annotations.as_ref().is_some_and(is_list));
-        let Some(blob) = list.and_then(|layer| Digest::parse(&layer.digest)) else { return Ok(PackageList::Missing) };
+        let Some(blob) = list.and_then(|layer| Digest::parse(&layer.digest)) else { return Ok(None) };
         let body = self.get_checked(image, &format!("blobs/{blob}"), "*/*", &blob, LARGEST).await?;
-        PackageList::read(&body)
+        Package::read_all(&body)
+            .map(Some)
             .map_err(|error| LookupError::Other(format!("its list of packages cannot be read: {error}")))
     }
 }
