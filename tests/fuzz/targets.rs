@@ -10,7 +10,7 @@ use pinnace_core::journal::local_log::{LocalEvent, fold};
 use pinnace_core::journal::{StoredConfig, record_size};
 use pinnace_core::pins;
 use pinnace_core::plan::{ChangeRecord, SavedPlan};
-use pinnace_core::registry::{VersionManifest, VersionManifestOrigin};
+use pinnace_core::registry::{Package, VersionManifest, VersionManifestOrigin};
 use pinnace_tui::config::{ConfigWarning, Keymap, SourceText, Theme};
 use pinnace_tui::filter::FleetFilter;
 
@@ -32,6 +32,8 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("engine", &["tests/captures"], answers::engine),
     ("manifest", &[], answers::manifest),
     ("image-config", &[], answers::image_config),
+    ("registry", &[], answers::registry),
+    ("packages", &[], packages),
     ("recording", &[], recording),
 ];
 
@@ -83,6 +85,12 @@ fn theme(data: &[u8]) {
 fn keymap(data: &[u8]) {
     let text = text(data);
     check_warnings(&text, &Keymap::load("fuzz", &[SourceText { file: "fuzz.toml", text: &text }]).1);
+}
+
+fn packages(data: &[u8]) {
+    for package in Package::read_all(data).unwrap_or_default() {
+        assert!(!format!("{}{}", package.name, package.version).contains('\x1b'), "{package:?}");
+    }
 }
 
 fn filter(data: &[u8]) {
