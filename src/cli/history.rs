@@ -36,7 +36,7 @@ pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<E
         Some((group, name)) => rollback_candidates::images(&session, &mut world, group, name).await?,
         None => Vec::new(),
     };
-    let here = local_history::changes(&session, &world, only.as_ref()).await?;
+    let here = local_history::changes(&session, &world, only.as_ref()).await;
     let entries = timeline(&world, scope);
     let events = entries.iter().filter_map(|entry| match entry {
         TimelineEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),

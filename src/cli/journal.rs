@@ -2,8 +2,8 @@
 
 use super::Exit;
 use super::cluster_guard::{GuardQuestions, obstacle};
+use super::local_history::logged_changes;
 use super::session::{CliContext, Failure, Session};
-use pinnace_core::journal::local_log::fold;
 use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
 use pinnace_core::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
@@ -57,14 +57,7 @@ pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bo
 async fn faults(session: &Session) -> Result<(JournalPlace, Vec<FaultyEntry>), Failure> {
     let stored = session.cluster.journal.audited().await?;
     let swarm = session.cluster.docker.info().await?.engine.swarm;
-    let logged = match session.cluster.local_log(&swarm) {
-        Some(log) => log.load().await.map(|loaded| fold(loaded.events)),
-        None => Ok(std::collections::BTreeMap::new()),
-    };
-    let logged = logged.unwrap_or_else(|error| {
-        session.out.note(&format!("warning: {error}"));
-        std::collections::BTreeMap::new()
-    });
+    let logged = logged_changes(session, &swarm).await;
     let known = |change: &str| Some((**logged.get(change)?.prepared.as_ref()?).clone());
     let place = session.cluster.journal.place().await?;
     let faults = audit(&stored, &place, known);

@@ -1,33 +1,41 @@
 //! Changes that exist only in this machine's local log: pruned from the swarm's journal, or
 //! made in a store that no longer exists.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::session::{Failure, Session};
+use super::session::Session;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
 use pinnace_core::journal::{GroupHistory, UnitState};
 use pinnace_core::plan::Scope;
+use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::wire::v1::HistoryChange;
 use pinnace_core::world::World;
 
-/// Returns the changes that this machine started and the swarm does not know, newest first. They cannot be resumed.
-pub async fn changes(
-    session: &Session,
-    world: &World,
-    only: Option<&(GroupKey, Scope)>,
-) -> Result<Vec<HistoryChange>, Failure> {
-    let Some(disk) = session.cluster.local_log(&world.engine.swarm) else { return Ok(Vec::new()) };
-    let loaded = match disk.load().await {
-        Ok(loaded) => loaded,
-        Err(error) => {
-            session.out.note(&format!("warning: {error}"));
-            return Ok(Vec::new());
-        }
+/// The most warnings about one log: a damaged file can have one for each line.
+const WARNINGS: usize = 5;
+
+/// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
+pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<String, LoggedChange> {
+    let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
+    let (events, warnings) = match log.load().await {
+        Ok(loaded) => (loaded.events, loaded.warnings),
+        Err(error) => (Vec::new(), vec![error.to_string()]),
     };
+    for warning in warnings.iter().take(WARNINGS) {
+        session.out.note(&clean(&format!("warning: {warning}")));
+    }
+    if warnings.len() > WARNINGS {
+        session.out.note(&format!("warning: {} more lines are left out", warnings.len() - WARNINGS));
+    }
+    fold(events)
+}
+
+/// Returns the changes that this machine started and the swarm does not know, newest first. They cannot be resumed.
+pub async fn changes(session: &Session, world: &World, only: Option<&(GroupKey, Scope)>) -> Vec<HistoryChange> {
     let known: BTreeSet<&str> =
         world.histories().flat_map(GroupHistory::newest_first).map(|entry| entry.slot.change.as_str()).collect();
-    let all = fold(loaded.events);
+    let all = logged_changes(session, &world.engine.swarm).await;
     let mine = all.iter().filter(|(id, change)| {
         !known.contains(id.as_str())
             && change.standing(None) == SlotPresence::HereOnly
@@ -36,7 +44,7 @@ pub async fn changes(
     // Ids start with the time (`UUIDv7`), so their order is that of their age.
     let mut found: Vec<HistoryChange> = mine.map(|(id, change)| to_wire(id, change)).collect();
     found.reverse();
-    Ok(found)
+    found
 }
 
 fn concerns(change: &LoggedChange, scope: &Scope) -> bool {
