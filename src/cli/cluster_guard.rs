@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+
 use super::Exit;
 use super::args::SharedApplyArgs;
-use super::clusters::{ClusterEndpoint, context_names};
+use super::clusters::{ClusterChoice, ClusterEndpoint, ClusterReach, context_names, known};
 use super::session::Session;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Plan, PlanKind};
+use pinnace_core::sanitize::clean;
 use pinnace_tui::config::{ClusterSettings, Settings};
 use pinnace_tui::state::WriteProtection;
 
@@ -42,32 +45,43 @@ pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> V
     named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
 }
 
-/// Finds a stricter protection under another address: asks the protected clusters of the configuration whether they are this
-/// swarm. One that does not answer is passed over.
-async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
-    let settings = &session.config.settings;
+/// Finds a stricter protection under another address: asks the guarded clusters and contexts whether they are this swarm, and
+/// warns of those that do not answer.
+pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
     let mut found = (session.guard, session.name.clone());
-    let stricter = |table: &&ClusterSettings| {
-        ClusterEndpoint::configured(table)
-            .is_ok_and(|known| guard_of(settings, &table.name, &known.addresses(), false) > session.guard)
+    let stricter = |choice: ClusterChoice| {
+        let Ok(ClusterReach::Endpoint(endpoint)) = choice.reach else { return None };
+        let guard = guard_of(&session.config.settings, &choice.name, &endpoint.addresses(), false);
+        (guard > session.guard).then_some((guard, choice.name, endpoint))
     };
-    let others: Vec<&ClusterSettings> = settings.clusters.iter().filter(stricter).collect();
+    let others: Vec<_> = known(&session.config).into_iter().filter_map(stricter).collect();
     if others.is_empty() {
         return found;
     }
     let Ok(own) = session.cluster.docker.info().await else { return found };
-    for table in others {
-        let Ok(endpoint) = ClusterEndpoint::configured(table) else { continue };
-        let Ok(docker) = endpoint.connect(true) else { continue };
-        let answer = tokio::time::timeout(PATIENCE, docker.info()).await;
-        if matches!(answer, Ok(Ok(info)) if info.engine.swarm == own.engine.swarm) {
-            let guard = guard_of(settings, &table.name, &endpoint.addresses(), false);
-            if guard > found.0 {
-                found = (guard, table.name.clone());
-            }
+    let mut answers: FuturesUnordered<_> = others.iter().map(async |other| (other, swarm_of(&other.2).await)).collect();
+    while let Some(((guard, name, _), swarm)) = answers.next().await {
+        match swarm {
+            Some(swarm) if swarm == own.engine.swarm && *guard > found.0 => found = (*guard, name.clone()),
+            Some(_) => {}
+            None => session.out.note(&clean(&format!(
+                "warning: guarded cluster {name} does not answer, so it is not known whether this is the same swarm; \
+                 hint: set its `swarm` in the configuration"
+            ))),
         }
     }
     found
+}
+
+/// Returns the id of a cluster's swarm, by the configuration or by one of its managers; `None` if nobody says it.
+async fn swarm_of(endpoint: &ClusterEndpoint) -> Option<String> {
+    let docker = endpoint.connect(true).ok()?;
+    if let Some(id) = docker.expected_swarm() {
+        return Some(id.to_owned());
+    }
+    let info = tokio::time::timeout(PATIENCE, docker.info()).await.ok()?.ok()?;
+    // A manager without a leader does not name its swarm.
+    Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
 }
 
 /// The answers that a protected cluster asks for before something is written.
@@ -92,6 +106,11 @@ pub async fn plan_obstacle(session: &Session, plan: &Plan, how: &SharedApplyArgs
 /// Prints what a protected cluster needs before something is written; `None` if nothing is missing. `named` is the cluster that
 /// the operator named.
 pub async fn obstacle(session: &Session, named: Option<&str>, questions: GuardQuestions<'_>) -> Option<Exit> {
+    // A guard may be among what the configuration does not say as it was meant.
+    session
+        .warnings
+        .iter()
+        .for_each(|warning| session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; "))));
     let (guard, name) = guard_of_swarm(session).await;
     if guard == WriteProtection::ReadOnly {
         let hint = "leave out `--read-only`, or ask who set `read_only` in the configuration";

@@ -17,12 +17,16 @@ pub struct ClusterEndpoint {
     pub first: Endpoint,
     /// The managers to use when the first one does not answer.
     others: Vec<EngineAddress>,
+    /// The id of their swarm, if the configuration names it.
+    swarm: Option<String>,
 }
 
 impl ClusterEndpoint {
     /// Creates the client; nothing is sent yet.
     pub fn connect(&self, read_only: bool) -> Result<Docker, DockerError> {
-        Docker::with_other_managers(self.first.clone(), &self.others, read_only)
+        let docker = Docker::with_other_managers(self.first.clone(), &self.others, read_only)?;
+        self.swarm.iter().for_each(|id| docker.expect_swarm(id));
+        Ok(docker)
     }
 
     /// Returns the addresses of all managers.
@@ -41,8 +45,9 @@ impl ClusterEndpoint {
 
     /// Returns the endpoint of a cluster of the configuration.
     pub fn configured(settings: &ClusterSettings) -> Result<Self, DockerError> {
+        let swarm = settings.swarm.clone();
         let hosts = match &settings.reach {
-            EndpointSetting::Context(context) => return Self::of_context(context),
+            EndpointSetting::Context(context) => return Ok(Self { swarm, ..Self::of_context(context)? }),
             EndpointSetting::Hosts(hosts) => hosts,
         };
         let endpoint = |host: &String| EndpointInputs::from_env(Some(host.clone()), None).endpoint();
@@ -51,7 +56,7 @@ impl ClusterEndpoint {
             why: format!("cluster {} has no host", settings.name),
             hint: "name its managers under `host` in the configuration".to_owned(),
         };
-        Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect() })
+        Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect(), swarm })
     }
 }
 
@@ -63,7 +68,7 @@ pub fn canonical(address: &str) -> String {
 
 impl From<Endpoint> for ClusterEndpoint {
     fn from(first: Endpoint) -> Self {
-        Self { first, others: Vec::new() }
+        Self { first, others: Vec::new(), swarm: None }
     }
 }
 
@@ -173,6 +178,11 @@ pub fn of_console(common: &CommonArgs, config: &Config) -> Vec<ClusterChoice> {
     if common.context.len() > 1 {
         return common.context.iter().skip(1).filter_map(|name| named(name, config).ok()).collect();
     }
+    known(config)
+}
+
+/// Returns the clusters of the configuration, and Docker's other contexts.
+pub fn known(config: &Config) -> Vec<ClusterChoice> {
     without_doubles(configured(config).into_iter().chain(contexts()).collect())
 }
 

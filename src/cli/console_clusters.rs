@@ -68,14 +68,16 @@ impl Session {
             let known = clusters.iter_mut().find(is_known);
             if let Some(known) = known {
                 if settings.is_some() {
-                    (known.name, known.guard) = (name, guard);
+                    (known.name, known.guard) = (name, guard.max(known.guard));
                 }
                 continue;
             }
             let cluster = Cluster::new(docker, operator_credentials()).with_versions(self.versions.clone());
             let cluster = cluster.with_state(self.state.clone());
             let cluster = if is_local { cluster.with_local_journal() } else { cluster };
-            clusters.push(ConsoleCluster { name, cluster, guard, is_open: common.all || !is_unnamed });
+            // A guarded context may be the same swarm as the first cluster.
+            let is_open = common.all || !is_unnamed || guard > self.guard;
+            clusters.push(ConsoleCluster { name, cluster, guard, is_open });
         }
         let (state, config, warnings) = (self.state, self.config, self.warnings);
         ConsoleSetup { clusters, unusable, is_named: true, state, config, warnings, offset: offset(), record: None }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Exit;
 use super::args::{CommonArgs, EventsArgs};
+use super::cluster_guard::{GuardQuestions, guard_of_swarm, obstacle};
 use super::history::read_timeline;
 use super::out::Out;
 use super::session::{CliContext, Failure, Session, offset, usage};
@@ -18,6 +19,7 @@ use pinnace_core::time::Time;
 use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_core::world::{ConnectionState, Observation, World};
 use pinnace_engine::private_files::check_room;
+use pinnace_tui::state::WriteProtection;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
 pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
@@ -47,14 +49,19 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
 /// Watches without a console, and prints what happens from now on; ends when the process is told to.
 pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
+    if let Some(exit) = obstacle(&session, None, GuardQuestions::None).await {
+        return Ok(exit);
+    }
     let since = Some(session.cluster.docker.clock().now());
     let printer = TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new() };
     follow(session, &stage.common, printer).await
 }
 
 /// Records what happens, and prints each new entry of the timeline.
-async fn follow(session: Session, common: &CommonArgs, mut printer: TimelinePrinter) -> Result<Exit, Failure> {
-    if let Some(folder) = session.state.as_deref().filter(|_| !common.read_only)
+async fn follow(mut session: Session, common: &CommonArgs, mut printer: TimelinePrinter) -> Result<Exit, Failure> {
+    // The swarm may be read-only under another address, which is not watched here.
+    session.guard = guard_of_swarm(&session).await.0;
+    if let Some(folder) = session.state.as_deref().filter(|_| session.guard != WriteProtection::ReadOnly)
         && let Err(cause) = check_room(folder)
     {
         let folder = folder.display();

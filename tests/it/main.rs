@@ -64,6 +64,8 @@ mod proxy;
 #[cfg(test)]
 mod races;
 #[cfg(test)]
+mod read_only;
+#[cfg(test)]
 mod recording;
 #[cfg(test)]
 mod registry;

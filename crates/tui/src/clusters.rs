@@ -62,7 +62,9 @@ impl Clusters {
     /// Gives all entries of one swarm its strictest protection: a swarm can be reached by several addresses.
     pub(crate) fn share_guards(&mut self, id: ClusterId) {
         let swarm = self[id].world.engine.swarm.clone();
-        let is_same = |one: &&mut ClusterState| !swarm.is_empty() && one.world.engine.swarm == swarm;
+        let is_same = |one: &&mut ClusterState| {
+            !swarm.is_empty() && (one.world.engine.swarm == swarm || one.configured_swarm.as_ref() == Some(&swarm))
+        };
         let Some(guard) = self.0.iter_mut().filter(is_same).map(|one| one.guard).max() else { return };
         self.0.iter_mut().filter(is_same).for_each(|one| one.guard = guard);
     }

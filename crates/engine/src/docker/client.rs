@@ -140,6 +140,10 @@ impl Docker {
         self.inner.calls.accepted();
     }
 
+    pub(super) fn managers(&self) -> &Managers {
+        &self.inner.managers
+    }
+
     pub(super) fn http(&self) -> &HttpClient {
         &self.inner.managers.current().http
     }
@@ -163,10 +167,10 @@ impl Docker {
         Ok(ping)
     }
 
-    /// Pings a manager; of several, checks that it is one of the same swarm.
+    /// Pings a manager, and checks that it is one of the right swarm.
     async fn admit(&self, manager: &Manager) -> Result<Ping, DockerError> {
         let ping = self.ping_manager(manager).await?;
-        if self.inner.managers.are_several() {
+        if self.inner.managers.need_check() {
             self.inner.managers.check(manager, &self.info_of(manager, &ping.api).await?)?;
         }
         Ok(ping)

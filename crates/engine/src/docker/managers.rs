@@ -11,6 +11,7 @@ use tokio::time::sleep;
 use super::endpoint::EngineAddress;
 use super::error::DockerError;
 use super::http_client::HttpClient;
+use pinnace_core::sanitize::clean;
 
 /// The time that a manager has to answer before the next one is asked as well.
 const APART: Duration = Duration::from_secs(2);
@@ -28,8 +29,8 @@ pub(super) struct Managers {
     all: Vec<Manager>,
     /// The index of the one in use.
     current: AtomicUsize,
-    /// The id of their swarm, once one of several has answered.
-    swarm: OnceLock<String>,
+    /// The id of their swarm, once it is known.
+    pub(super) swarm: OnceLock<String>,
 }
 
 impl Managers {
@@ -67,9 +68,9 @@ impl Managers {
         true
     }
 
-    /// Returns whether several managers were named.
-    pub(super) fn are_several(&self) -> bool {
-        self.all.len() > 1
+    /// Returns whether an engine that answers must be checked: several were named, or the swarm is known.
+    pub(super) fn need_check(&self) -> bool {
+        self.all.len() > 1 || self.swarm.get().is_some()
     }
 
     /// Asks the managers, the one in use first, and uses the first one with an answer. One that hangs delays the others by two
@@ -123,20 +124,27 @@ impl Managers {
         })
     }
 
-    /// Checks by the info of an engine that it is a manager of the same swarm as the others.
+    /// Checks by the info of an engine that it is a manager of the right swarm.
     pub(super) fn check(&self, manager: &Manager, info: &Value) -> Result<(), DockerError> {
-        if info.pointer("/Swarm/ControlAvailable") != Some(&Value::Bool(true)) {
+        let is_alone = self.all.len() == 1;
+        if !is_alone && info.pointer("/Swarm/ControlAvailable") != Some(&Value::Bool(true)) {
             // The words of the engine for any other call.
             let message = "This node is not a swarm manager.".to_owned();
             return Err(DockerError::Http { what: format!("connecting to {}", manager.address), status: 503, message });
         }
-        let swarm = info.pointer("/Swarm/Cluster/ID").and_then(Value::as_str).unwrap_or_default();
-        if self.swarm.get_or_init(|| swarm.to_owned()) == swarm {
+        let swarm = clean(info.pointer("/Swarm/Cluster/ID").and_then(Value::as_str).unwrap_or_default());
+        // The next call says why the only engine knows no swarm.
+        if is_alone && swarm.is_empty() {
+            return Ok(());
+        }
+        let expected = self.swarm.get_or_init(|| swarm.clone());
+        if *expected == swarm {
             return Ok(());
         }
         Err(DockerError::Endpoint {
-            why: format!("{} belongs to another swarm than the other managers of this cluster", manager.address),
-            hint: "name only managers of one swarm under `host` in the configuration".to_owned(),
+            why: format!("{} belongs to another swarm than this cluster: {swarm}, not {expected}", manager.address),
+            hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"
+                .to_owned(),
         })
     }
 }

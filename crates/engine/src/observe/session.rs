@@ -340,6 +340,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         let out = self.out;
         match news {
             CallResult::Engine(engine) => {
+                self.docker.expect_swarm(&engine.swarm);
                 self.contact.engine.clone_from(&engine.node);
                 out(Observation::Engine(engine));
             }

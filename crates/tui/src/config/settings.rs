@@ -44,7 +44,7 @@ pub(super) const KEYS: [&str; 15] = [
     "accent",
     "guard",
 ];
-const CLUSTER_KEYS: [&str; 5] = ["name", "host", "context", "read_only", "protected"];
+const CLUSTER_KEYS: [&str; 6] = ["name", "host", "context", "swarm", "read_only", "protected"];
 
 /// The settings of `config.toml`, with defaults for missing options.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -113,6 +113,8 @@ pub struct ClusterSettings {
     pub name: String,
     /// The way to reach it.
     pub reach: EndpointSetting,
+    /// The id of its swarm, by which it is known under any address.
+    pub swarm: Option<String>,
     /// True if nothing may be changed in this cluster.
     pub read_only: bool,
     /// True if a change in this cluster needs an additional confirmation.
@@ -193,6 +195,9 @@ impl Settings {
             if let Err(warning) = settings.set(&reader, &entry, names, &mut warnings) {
                 warnings.push(warning);
             }
+            if !["read_only", "cluster", "guard"].contains(&entry.key) {
+                settings.guards.extend(cluster_guards::misplaced(&reader, &entry, &mut warnings));
+            }
         }
         (settings, warnings)
     }
@@ -227,7 +232,7 @@ impl Settings {
             "title" => self.title = boolean(text, entry)?,
             "mouse" => self.mouse = boolean(text, entry)?,
             "accent" => self.accents = cluster_accents::read(reader, entry, warnings),
-            "guard" => self.guards = cluster_guards::read(reader, entry, warnings),
+            "guard" => self.guards.extend(cluster_guards::read(reader, entry, warnings)),
             "bases" => self.bases = declared_base_images::read(reader, entry, warnings),
             "manifest" => self.manifest = manifest_settings::read(reader, entry, warnings).unwrap_or_default(),
             "cluster" => self.clusters(reader, entry, warnings),
@@ -247,9 +252,13 @@ impl Settings {
                     let message = format!("cluster `{}` is defined twice; pinnace uses the first", cluster.name);
                     warnings.push(text.warning(&one.span, message, None));
                 }
-                Ok(cluster) => self.clusters.push(cluster),
+                Ok(cluster) => {
+                    self.clusters.push(cluster);
+                    continue;
+                }
                 Err(warning) => warnings.push(warning),
             }
+            self.guards.extend(cluster_guards::misplaced(reader, &one, warnings));
         }
     }
 }
@@ -280,13 +289,14 @@ fn cluster(
     let DeValue::Table(table) = entry.value else {
         return Err(entry.mistyped(text, "a table"));
     };
-    let (mut name, mut host, mut context) = (None, None, None);
+    let (mut name, mut host, mut context, mut swarm) = (None, None, None, None);
     let (mut read_only, mut protected) = (false, false);
     for part in in_order(table) {
         let result = match part.key {
             "name" => string(text, &part).map(|value| name = Some(value)),
             "host" => strings(text, &part).map(|value| host = Some(value)),
             "context" => string(text, &part).map(|value| context = Some(value)),
+            "swarm" => string(text, &part).map(|value| swarm = Some(value)),
             "read_only" => reader.forbid(&mut read_only, &part),
             "protected" => reader.forbid(&mut protected, &part),
             key => {
@@ -311,7 +321,7 @@ fn cluster(
         (None, Some(context)) => EndpointSetting::Context(context),
         (None, None) => EndpointSetting::Context(name.clone()),
     };
-    Ok(ClusterSettings { name, reach, read_only, protected })
+    Ok(ClusterSettings { name, reach, swarm, read_only, protected })
 }
 
 fn unknown_key(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, known: &[&'static str]) -> ConfigWarning {

@@ -36,6 +36,26 @@ pub(super) fn read(
     tables(&reader.text, entry, warnings).iter().map(|one| guard(reader, one, warnings)).collect()
 }
 
+/// Returns a guard of all clusters for each `read_only` and `protected` in an entry where it has no effect.
+pub(super) fn misplaced(
+    reader: &SettingsReader<'_>,
+    entry: &TomlEntry<'_, '_>,
+    warnings: &mut Vec<ConfigWarning>,
+) -> Vec<ClusterGuard> {
+    let inner = match entry.value {
+        DeValue::Table(table) => in_order(table),
+        DeValue::Array(_) => tables(&reader.text, entry, warnings),
+        DeValue::Boolean(true) if ["read_only", "protected"].contains(&entry.key) => {
+            let message = format!("`{}` has no cluster here, so it counts for all clusters", entry.key);
+            let hint = "move it into a `[[cluster]]` or a `[[guard]]`".to_owned();
+            warnings.push(reader.text.warning(&entry.key_span, message, Some(hint)));
+            return vec![ClusterGuard { cluster: None, read_only: entry.key == "read_only", protected: true }];
+        }
+        _ => Vec::new(),
+    };
+    inner.iter().flat_map(|part| misplaced(reader, part, warnings)).collect()
+}
+
 fn guard(reader: &SettingsReader<'_>, entry: &TomlEntry<'_, '_>, warnings: &mut Vec<ConfigWarning>) -> ClusterGuard {
     let text = &reader.text;
     let mut guard = ClusterGuard::default();

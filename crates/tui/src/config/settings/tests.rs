@@ -20,6 +20,7 @@ fn reads_every_option() {
     let cluster = |name: &str, reach, read_only, protected| ClusterSettings {
         name: name.to_owned(),
         reach,
+        swarm: None,
         read_only,
         protected,
     };
@@ -89,6 +90,24 @@ fn a_slip_in_a_guard_still_guards() {
         assert_eq!(warnings.is_empty(), line.ends_with("= false") && line.starts_with("read_only"), "{line}");
     }
     assert!(parse("readonly = true\n").0.read_only);
+}
+
+#[test]
+fn a_guard_in_the_wrong_place_counts_for_all_clusters() {
+    for (text, is_read_only) in [
+        ("protected = true", false),
+        ("[manifest]\nread_only = true", true),
+        ("[[accent]]\ncluster = 'a'\ncolor = 'red'\nprotected = true", false),
+        ("[[guards]]\ncluster = 'a'\nread_only = true", true),
+        ("[[cluster]]\nname = 'a'\n[[cluster]]\nname = 'a'\nread_only = true", true),
+        ("[[cluster]]\nhost = 'x'\nprotected = true", false),
+    ] {
+        let (settings, warnings) = parse(text);
+        let [guard] = &settings.guards[..] else { panic!("{text}: {:?}", settings.guards) };
+        assert!(guard.is_for("any") && guard.protected && guard.read_only == is_read_only, "{text}");
+        assert!(warnings.iter().any(|warning| warning.contains("counts for all clusters")), "{warnings:?}");
+    }
+    assert_eq!(parse("[manifest]\nread_only = false").0.guards, []);
 }
 
 #[test]
