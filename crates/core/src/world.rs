@@ -14,14 +14,15 @@ mod node_edits;
 mod observation;
 mod placement;
 mod seen_crashes;
+mod service_tasks;
 mod services;
 mod task_memory;
 mod task_times;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
-use super::swarm::{Node, Service, Task, TaskState};
+use super::swarm::{Node, Service, Task};
 use super::time::Time;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
@@ -36,14 +37,8 @@ use health_table::HealthTable;
 pub(crate) use node_edits::NodeEdit;
 pub use observation::Observation;
 use seen_crashes::SeenCrashes;
+use service_tasks::ServiceTasks;
 pub(crate) use task_memory::TaskMemory;
-
-/// The tasks of a service; `history` is set once the whole task history was read.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct ServiceTasks {
-    tasks: Vec<Task>,
-    history: bool,
-}
 
 /// The state of one cluster as last observed. Its only writer is [`World::apply`].
 #[derive(Clone, Debug, Default)]
@@ -54,7 +49,7 @@ pub struct World {
     calls: CallHealth,
     /// Facts about the connected engine.
     pub engine: EngineInfo,
-    /// The time of the newest observation other than the connection's state; `None` before the first.
+    /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
     /// Nodes by id.
     pub nodes: BTreeMap<String, Node>,
@@ -94,7 +89,7 @@ pub struct World {
 impl World {
     /// Applies an observation made at `now`, and returns the groups it affects.
     pub fn apply(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
-        if !seen.is_about_pinnace() {
+        if seen.renews_picture() {
             self.heard = Some(now);
         }
         let mut groups = BTreeSet::new();
@@ -137,7 +132,7 @@ impl World {
                 self.memory.remember(&tasks, now);
                 self.apply_running(of.as_deref(), tasks)
             }
-            Observation::Tasks { service, tasks } => vec![self.apply_tasks(service, tasks, now)],
+            Observation::Tasks { service, tasks } => self.apply_history(service, tasks, now).into_iter().collect(),
             Observation::OnNode { node, tasks } => return self.take_node_tasks(node, tasks, now),
             Observation::Slots(_)
             | Observation::UnreadableJournal(_)
@@ -151,38 +146,6 @@ impl World {
         };
         groups.append(&mut self.judge_all(&touched, now));
         groups
-    }
-
-    /// Applies the whole task history of a service, and returns the service's id.
-    fn apply_tasks(&mut self, service: String, mut tasks: Vec<Task>, now: Time) -> String {
-        self.correct_times(&mut tasks);
-        self.memory.remember(&tasks, now);
-        if let Some(service) = self.services.get(&service) {
-            self.crashes.learn(service, &tasks, now);
-        }
-        if !self.is_continued(&service, &tasks) {
-            // The service may have been well in between.
-            self.health.remove(&service);
-        }
-        tasks.shrink_to_fit();
-        self.tasks.insert(service.clone(), ServiceTasks { tasks, history: true });
-        service
-    }
-
-    fn apply_running(&mut self, of: Option<&[String]>, tasks: Vec<Task>) -> Vec<String> {
-        let mut by_service: BTreeMap<String, Vec<Task>> = BTreeMap::new();
-        for task in tasks {
-            by_service.entry(task.service.to_string()).or_default().push(task);
-        }
-        let of: Vec<String> = of.map_or_else(|| self.services.keys().cloned().collect(), <[String]>::to_vec);
-        let mut touched = Vec::new();
-        for id in of {
-            let fresh = by_service.remove(&id).unwrap_or_default();
-            if replace_running(&mut self.tasks.entry(id.clone()).or_default().tasks, fresh) {
-                touched.push(id);
-            }
-        }
-        touched
     }
 
     fn apply_journal(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
@@ -314,7 +277,7 @@ impl World {
 
     /// Returns whether the task history of a service was read.
     pub fn knows_history(&self, service: &str) -> bool {
-        self.tasks.get(service).is_some_and(|known| known.history)
+        self.tasks.get(service).is_some_and(|known| known.history_at.is_some())
     }
 
     /// Returns the changes of a group; empty if there are none, or the journal was not read.
@@ -350,25 +313,4 @@ impl World {
             .min()
             .unwrap_or(HealthState::Unknown)
     }
-}
-
-/// Replaces the running tasks of a service by those that are listed now; returns whether they differ.
-fn replace_running(known: &mut Vec<Task>, mut listed: Vec<Task>) -> bool {
-    // What is being removed is in no list of running tasks, and in no later one either.
-    let is_kept = |task: &Task| !matches!(task.desired, TaskState::Running | TaskState::Remove);
-    if listed.is_empty() && known.iter().all(is_kept) {
-        return false;
-    }
-    let old: HashMap<&str, &Task> = known.iter().map(|task| (task.id.as_str(), task)).collect();
-    for task in listed.iter_mut().filter(|task| task.rest.is_none()) {
-        task.rest = old.get(task.id.as_str()).and_then(|old| old.rest.clone());
-    }
-    let is_same = |task: &Task| !is_kept(task) && old.get(task.id.as_str()) == Some(&task);
-    if known.iter().filter(|task| !is_kept(task)).count() == listed.len() && listed.iter().all(is_same) {
-        return false;
-    }
-    let ids: HashSet<&str> = listed.iter().map(|task| task.id.as_str()).collect();
-    known.retain(|task| is_kept(task) && !ids.contains(task.id.as_str()));
-    known.append(&mut listed);
-    true
 }

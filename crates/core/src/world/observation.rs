@@ -97,9 +97,19 @@ pub enum Observation {
 }
 
 impl Observation {
-    /// Returns whether it says nothing of what the swarm has, so that the data gets no younger.
-    pub(super) fn is_about_pinnace(&self) -> bool {
-        matches!(self, Self::Link(_) | Self::Calls(_) | Self::Refreshed | Self::Unwatched(_))
+    /// Returns whether it makes the picture of the swarm younger. A manager without a leader still answers other calls.
+    pub(super) fn renews_picture(&self) -> bool {
+        matches!(
+            self,
+            Self::Nodes(_)
+                | Self::Services(_)
+                | Self::ServiceIds(_)
+                | Self::SomeServices(_)
+                | Self::GoneServices(_)
+                | Self::Running { .. }
+                | Self::Tasks { .. }
+                | Self::OnNode { .. }
+        )
     }
 }
 
