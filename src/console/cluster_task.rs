@@ -1,8 +1,9 @@
 //! The background work for one cluster: its observer, which waits until the operator opens the cluster if nobody named it.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
@@ -11,6 +12,7 @@ use super::event_loop::MsgSender;
 use super::external_deploys::tell_earlier_events;
 use super::start::ConsoleCluster;
 use futures_util::FutureExt as _;
+use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::observe::{OperatorAttention, observe};
@@ -30,15 +32,43 @@ pub(super) struct ClusterTask {
     pub(super) opened: Arc<Notify>,
 }
 
+/// The longest time that other clusters wait for the one on the screen.
+const HEAD_START: Duration = Duration::from_millis(150);
+
+/// The place of a cluster in the order of the start: reading the lists of dozens would delay the first screen.
+enum StartTurn {
+    /// The cluster on the screen; it signals that it has answered, or failed.
+    First(watch::Sender<bool>),
+    /// Another one; it waits for that signal.
+    Later(watch::Receiver<bool>),
+}
+
 type InactiveSlots = Mutex<BTreeMap<String, u64>>;
 
 impl ClusterTask {
-    /// Starts the observer; it connects at once if the cluster is open, else when it gets the signal.
-    pub(super) fn start(
+    /// Starts the observers of all clusters.
+    pub(super) fn start_all(
+        handle: &Handle,
+        inbox: &MsgSender,
+        clusters: Vec<ConsoleCluster>,
+        shown: ClusterId,
+        state: Option<&Path>,
+    ) -> BTreeMap<ClusterId, Arc<Self>> {
+        let (answered, first) = watch::channel(false);
+        let start = |(cluster, parts)| {
+            let turn =
+                if cluster == shown { StartTurn::First(answered.clone()) } else { StartTurn::Later(first.clone()) };
+            (cluster, Arc::new(Self::start(handle, inbox, cluster, (parts, turn), state.map(Path::to_owned))))
+        };
+        ClusterId::numbered(clusters).map(start).collect_map()
+    }
+
+    /// Starts the observer; it connects in its turn if the cluster is open, else when it gets the signal.
+    fn start(
         handle: &Handle,
         inbox: &MsgSender,
         cluster: ClusterId,
-        parts: ConsoleCluster,
+        (parts, turn): (ConsoleCluster, StartTurn),
         state: Option<PathBuf>,
     ) -> Self {
         let remote = parts.cluster.with_state(state);
@@ -47,7 +77,14 @@ impl ClusterTask {
         let silent = Arc::new(InactiveSlots::default());
         let still = Arc::clone(&silent);
         let (told, swarm) = watch::channel(None);
+        let (answered, first) = match turn {
+            StartTurn::First(answered) => (Some(answered), None),
+            StartTurn::Later(first) => (None, Some(first)),
+        };
         let tell = move |seen: Observation| {
+            if let (Observation::Link(_), Some(answered)) = (&seen, &answered) {
+                answered.send_replace(true);
+            }
             if let Observation::Engine(engine) = &seen {
                 told.send_replace(Some(engine.swarm.clone()));
             }
@@ -64,6 +101,9 @@ impl ClusterTask {
         let (signal, watched, known) = (Arc::clone(&opened), remote.clone(), swarm.clone());
         handle.spawn(
             async move {
+                if let Some(mut first) = first {
+                    let _ = tokio::time::timeout(HEAD_START, first.wait_for(|has_answered| *has_answered)).await;
+                }
                 signal.notified().await;
                 tokio::join!(
                     observe(watched.clone(), attended, tell),

@@ -21,7 +21,6 @@ use pinnace_core::finding::Severity;
 use pinnace_core::image::ImageRef;
 use pinnace_core::plan::{ChangeRecord, Plan};
 use pinnace_core::registry::{FactQuery, ImageFilesState, ImageInfo};
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
 use pinnace_engine::docker::Docker;
@@ -66,18 +65,16 @@ pub struct EffectRunner {
 }
 
 impl EffectRunner {
-    /// Starts an observer for each cluster, and the task that saves drafts.
+    /// Starts an observer for each cluster, that of the shown one first, and the task that saves drafts.
     pub fn start(
         handle: Handle,
         inbox: MsgSender,
         clusters: Vec<ConsoleCluster>,
+        shown: ClusterId,
         state: Option<PathBuf>,
         settings: &Settings,
     ) -> Self {
-        let clusters = ClusterId::numbered(clusters).map(|(cluster, parts)| {
-            (cluster, Arc::new(ClusterTask::start(&handle, &inbox, cluster, parts, state.clone())))
-        });
-        let clusters = clusters.collect_map();
+        let clusters = ClusterTask::start_all(&handle, &inbox, clusters, shown, state.as_deref());
         let (keeping, queue) = mpsc::unbounded_channel();
         let keeper = handle.spawn(keep_drafts(queue, inbox.clone()).boxed());
         Self {

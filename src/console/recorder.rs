@@ -37,7 +37,8 @@ pub async fn record(mut parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io
     state.screens.push(Screen::History(HistoryState::new(ClusterId::FIRST, HistoryScope::Everything)));
     let (inbox, messages) = MsgSender::new();
     watch_signals(&Handle::current(), &inbox)?;
-    let mut runner = EffectRunner::start(Handle::current(), inbox, parts.clusters, parts.state, &settings);
+    let mut runner =
+        EffectRunner::start(Handle::current(), inbox, parts.clusters, state.active, parts.state, &settings);
     loop {
         let mut effects = take_in(&mut state, ArrivedMsg { at: clock.now(), msg: Msg::Tick });
         let mut has_news = false;

@@ -1,7 +1,8 @@
 //! The start of the console: observers, keyboard reader and signal handlers; at its end, the running changes.
 
+use std::env;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::{env, io};
 
 use tokio::runtime::Handle;
 
@@ -81,6 +82,7 @@ async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
 fn listed(one: &ConsoleCluster) -> ClusterState {
     let shown = ClusterState {
         guard: one.guard,
+        configured_swarm: one.cluster.docker.expected_swarm().map(str::to_owned),
         has_local_journal: one.cluster.journal.is_local(),
         ..ClusterState::new(&one.name, &one.cluster.docker.address())
     };
@@ -143,7 +145,8 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     note_warnings(&mut state, &parts);
     let recorded = parts.record.clone();
     let layout = restore_layout(handle, &mut state, &parts, &inbox);
-    let mut effects = EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, parts.state, &settings);
+    let mut effects =
+        EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.active, parts.state, &settings);
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, screen.answers())?;
     let ended = event_loop::run(&mut state, &messages, &mut screen, |effect: Effect| match (effect, &layout) {
@@ -163,7 +166,8 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
         note(&format!("play the recording with `pinnace replay {}`", path.display()));
     }
     finish_changes(effects, &mut state, (&messages, ended.is_ok()), note);
-    ended
+    // Drawing on a terminal that hung up fails; that is no fault of the console.
+    if io::stdin().is_terminal() { ended } else { Ok(()) }
 }
 
 /// Waits for the units that are being updated, and notes what becomes of their changes.

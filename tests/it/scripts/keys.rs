@@ -66,7 +66,7 @@ impl Desk {
             is_open: true,
         });
         let folder = Some(given[0].1.state.clone());
-        let effects = EffectRunner::start(Handle::current(), inbox, parts.collect(), folder, &settings);
+        let effects = EffectRunner::start(Handle::current(), inbox, parts.collect(), state.active, folder, &settings);
         Self { state, effects, messages, clock, quit: false }
     }
 
