@@ -252,3 +252,42 @@ async fn eleven_more_clusters_delay_nothing_and_cost_the_same_each() {
     let each = two.size - alone.size;
     assert!(twelve.size <= alone.size + 11 * each, "{} bytes, and {each} for each further cluster", twelve.size);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_shown_cluster_is_read_first_but_holds_no_other_up() {
+    let [prod, edge] = swarms();
+    let here = Arc::new(prod.at("node-1"));
+    let (first, was_first) = (Arc::clone(&here), Arc::new(AtomicBool::new(true)));
+    let is_first = Arc::clone(&was_first);
+    let there = edge.behind("node-1", move |_, _| {
+        is_first.fetch_and(first.calls().iter().any(|call| call.path.ends_with("/services")), Ordering::SeqCst);
+        Act::Pass
+    });
+    let mut desk = Desk::over(&[("prod", &here.given), ("edge", &there.given)], (120, 40), "");
+    desk.wait("the other cluster", 1, |text| text.contains("edge 2/2")).await;
+    assert!(was_first.load(Ordering::SeqCst));
+    let mut desk = Desk::over(&[("prod", &cluster_of(vec![hanging()])), ("edge", &there.given)], (120, 40), "");
+    desk.wait("the other cluster beside one that hangs", 1, |text| text.contains("edge 2/2")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_protected_cluster_is_changed_last_and_named_when_it_is_asked_for() {
+    let [prod, edge] = swarms();
+    let (here, there) = (prod.at("node-1"), edge.at("node-1"));
+    let settings = "[[guard]]\ncluster = 'prod'\nprotected = true\n";
+    let mut desk = pick(&[("prod", &here.given), ("edge", &there.given)], (80, 24), settings).await;
+    assert!(desk.text().contains("one for each group · edge, then prod"), "{}", desk.text());
+    desk.press("w a");
+    desk.key_in("new build\n");
+    assert!(desk.text().contains("type prod, and press enter"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_narrow_header_still_says_that_other_clusters_are_in_trouble() {
+    let [prod] = swarms();
+    prod.deploy("shop_web", "app:nosuch");
+    let (here, down) = (prod.at("node-1"), cluster_of(vec![refusing()]));
+    let settings = "[[guard]]\ncluster = 'prod*'\nprotected = true\n";
+    let mut desk = Desk::over(&[("prod-eu", &here.given), ("prod-us", &down), ("edge", &down)], (80, 24), settings);
+    desk.wait("both kinds of trouble", 30, |text| text.contains("attention · trouble elsewhere")).await;
+}

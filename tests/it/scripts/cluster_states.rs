@@ -18,6 +18,8 @@ enum Trouble {
     Connect(i32),
     /// Something else answers every call.
     Answer(u16, &'static str),
+    /// The engine answers the ping, and all other calls like this.
+    AfterPing(u16, &'static str),
     /// The engine is of this release.
     Release(&'static str),
     /// The swarm itself.
@@ -46,6 +48,15 @@ fn states() -> Vec<(&'static str, Trouble, &'static str, &'static str)> {
             "another program listens",
         ),
         ("the engine is too old", Trouble::Release("19.03.15"), "is too old", "update the engine"),
+        (
+            "the engine is too new",
+            Trouble::AfterPing(
+                400,
+                r#"{"message":"client version 1.41 is too old. Minimum supported API version is 1.60"}"#,
+            ),
+            "no longer understands",
+            "update pinnace",
+        ),
         (
             "a proxy or plugin filters the calls",
             Trouble::Answer(403, "Forbidden"),
@@ -76,8 +87,11 @@ impl Case {
     fn new(trouble: Trouble) -> Self {
         let begun = Arc::new(AtomicBool::new(false));
         let (is_on, answer) = (Arc::clone(&begun), trouble.clone());
-        let filter = move |_: &Call| match &answer {
-            Trouble::Answer(status, body) if is_on.load(Ordering::SeqCst) => Some((*status, *body)),
+        let filter = move |call: &Call| match &answer {
+            Trouble::AfterPing(..) if call.path.ends_with("/_ping") => None,
+            Trouble::Answer(status, body) | Trouble::AfterPing(status, body) if is_on.load(Ordering::SeqCst) => {
+                Some((*status, *body))
+            }
             _ => None,
         };
         // Connections that were open break with the host or its engine.
@@ -104,7 +118,9 @@ impl Case {
         let fault = |fault| PlannedFault { after: 0.0, fault };
         let now = match &self.trouble {
             Trouble::Swarm(now) => now.clone(),
-            Trouble::Connect(_) | Trouble::Answer(..) | Trouble::Release(_) => Fault::EventsCut,
+            Trouble::Connect(_) | Trouble::Answer(..) | Trouble::AfterPing(..) | Trouble::Release(_) => {
+                Fault::EventsCut
+            }
         };
         sim.with_faults(|world, faults| plan_fault(world, faults, fault(now))).unwrap();
         sim.with_faults(|world, faults| plan_fault(world, faults, fault(Fault::EventsCut))).unwrap();
@@ -284,4 +300,37 @@ async fn a_cluster_that_answers_says_what_it_cannot_do() {
         let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
     }
     block("docs/troubleshooting.md", "limits", &table);
+}
+
+#[tokio::test(start_paused = true)]
+async fn answers_that_show_no_service_make_the_picture_no_younger() {
+    let swarm = Swarm::start();
+    let is_lost = Arc::new(AtomicBool::new(false));
+    let lost = Arc::clone(&is_lost);
+    let operator = swarm.filtered("node-1", move |call| {
+        let is_own = call.path.ends_with("/info") || call.path.ends_with("/_ping");
+        (lost.load(Ordering::SeqCst) && !is_own).then_some((503, r#"{"message":"The swarm does not have a leader."}"#))
+    });
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+    is_lost.store(true, Ordering::SeqCst);
+    desk.idle(130).await;
+    assert!(desk.text().contains("data is 2m old") && desk.text().contains("? node-2"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_address_that_leads_to_another_swarm_later_is_refused() {
+    let (first, second) = (Swarm::start(), Swarm::of(&format!("seed = 7\n{WORLD}")));
+    let target = Arc::new(Mutex::new(Arc::clone(&first.sim)));
+    let sim = Arc::clone(&target);
+    let opener = Arc::new(move |_: &http::Uri| connect(&sim.lock().unwrap(), ServerKind::Engine(None)));
+    let mut operator = first.at("node-1");
+    operator.given.cluster = cluster_at(&first.sim, EngineAddress::Memory(opener), false);
+    let mut desk = Desk::open(&operator, (200, 60));
+    desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+    let shown = desk.services().len();
+    *target.lock().unwrap() = Arc::clone(&second.sim);
+    first.fault(serde_json::from_str(r#"{"kind":"daemon-gone"}"#).unwrap());
+    desk.wait("the refusal", 60, |text| text.contains("belongs to another swarm")).await;
+    assert!(desk.services().len() == shown && !desk.text().contains("removed"), "{}", desk.text());
 }

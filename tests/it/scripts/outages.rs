@@ -1,11 +1,12 @@
 //! Outages in the middle of a change: a daemon that restarts, writes answered with 500 that are carried out later or never,
 //! and a disk that fills. Nothing is lost and nothing is posted twice.
 
+use std::cell::RefCell;
 use std::process::Command;
 
 use serde_json::json;
 
-use super::keys::{DATABASE, Desk};
+use super::keys::Desk;
 use super::*;
 
 /// How long the daemon is away; a change gives up after two minutes.
@@ -56,13 +57,18 @@ impl Outage {
 
 /// Starts an operator whose daemon fails once, at this write.
 fn behind(swarm: &Swarm, nth: usize, outage: Outage) -> Operator {
+    behind_from(swarm, outage, move |call| call.nth == Some(nth))
+}
+
+/// Starts an operator whose daemon fails once, at the first call that is due.
+fn behind_from(swarm: &Swarm, outage: Outage, is_due: impl Fn(&Call) -> bool + Send + Sync + 'static) -> Operator {
     let (sim, back) = (swarm.clone(), Mutex::new(None::<Instant>));
     swarm.behind("node-1", move |call, when| {
         let mut back = back.lock().unwrap();
         if back.is_some_and(|back| Instant::now() < back) {
             return Act::Cut;
         }
-        if call.nth != Some(nth) || back.is_some() {
+        if !is_due(call) || back.is_some() {
             return Act::Pass;
         }
         if let Some((fault, end)) = outage.faults() {
@@ -124,25 +130,74 @@ async fn a_change_survives_an_outage_at_every_write() {
     }
 }
 
-/// While the daemon is away the screen says so, and it never says that the change is done before it is.
-#[tokio::test(start_paused = true)]
-async fn the_screen_says_what_is_true_while_the_daemon_restarts() {
+/// The moment of a change at which an outage begins.
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    Claim,
+    Update,
+    Converge,
+    Settle,
+}
+
+/// Updates a service by keys, with an outage that begins in a phase of the change; returns each screen until the end.
+async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
     let swarm = Swarm::start();
-    // The fourth write is the update of the first instance.
-    let operator = behind(&swarm, 4, Outage::RestartAfter);
-    let mut desk = Desk::open(&operator, (120, 40));
-    desk.plan("2").await;
-    desk.press("s a");
-    desk.wait("the lost connection", 30, |text| {
-        assert!(!text.contains("Done."), "{text}");
-        text.contains("connection") || text.contains("cannot be reached") || text.contains("broke")
+    let is_due = Arc::new(AtomicBool::new(false));
+    let due = Arc::clone(&is_due);
+    let operator = behind_from(&swarm, outage, move |call| match phase {
+        Phase::Claim => call.what() == "claim",
+        Phase::Update => call.service().is_some(),
+        Phase::Converge | Phase::Settle => due.load(Ordering::SeqCst),
+    });
+    let mut desk = Desk::configured(&operator.given, (130, 24), "settle_seconds = 6\n");
+    desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
+    desk.press("/");
+    desk.type_in("shop_a");
+    desk.press("enter g g G I");
+    desk.wait("the tags", 10, |text| text.contains(" tags")).await;
+    desk.type_in("2");
+    desk.press("enter");
+    desk.wait("the plan", 10, |text| text.contains("plan is up to date")).await;
+    desk.press("w a");
+    let sign = if matches!(phase, Phase::Settle) { "◐ settle" } else { "◐ converge" };
+    let screens = RefCell::new(Vec::new());
+    desk.wait("the outcome", 240, |text| {
+        is_due.fetch_or(text.contains(sign), Ordering::SeqCst);
+        screens.borrow_mut().push(text.to_owned());
+        text.contains("Done.")
     })
     .await;
-    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
-    let (_, new) = swarm.image("pg:2");
-    assert!(swarm.tasks(&DATABASE).await.iter().all(|(.., image)| *image == new));
-    let updates = operator.calls().into_iter().filter(Call::landed).count();
-    assert_eq!(updates, 3, "one for each instance");
+    let (_, new) = swarm.image("app:2");
+    let tasks = swarm.tasks(&["shop_a"]).await;
+    assert!(matches!(&tasks[..], [(.., image)] if *image == new), "{outage:?} in {phase:?}: {tasks:?}");
+    let history = swarm.at("node-3").run(&["history", "shop", "--json"]).await.exit(0).json();
+    assert_eq!(history["changes"][0]["outcome"], "done", "{outage:?} in {phase:?}");
+    assert_eq!(history.get("events"), None, "an update without an entry: {outage:?} in {phase:?}");
+    screens.into_inner()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
+    let unconfirmed = "did not confirm the change";
+    for (outage, said) in [
+        (Outage::RestartBefore, "the connection to memory broke"),
+        (Outage::RestartAfter, "the connection to memory broke"),
+        (Outage::Refused, unconfirmed),
+        (Outage::Late, unconfirmed),
+        (Outage::QuorumLost, "this manager has no leader"),
+        (Outage::LeaderMoved, " live "),
+        (Outage::Stalled, "no answer within"),
+    ] {
+        for phase in [Phase::Claim, Phase::Update, Phase::Converge, Phase::Settle] {
+            let screens = screens_during(outage, phase).await;
+            let with = |words: &str| screens.iter().find(|text| text.contains(words));
+            assert!(with(said).is_some(), "{outage:?} in {phase:?}: nothing says `{said}`");
+            // The change is this console's own, and a stalled daemon answers no reads either.
+            for wrong in ["running elsewhere", "unfinished", "answers reads but no writes"] {
+                assert_eq!(with(wrong), None, "{outage:?} in {phase:?}");
+            }
+        }
+    }
 }
 
 /// The size of a page: a file can grow to the end of its last one on a full disk.
@@ -220,4 +275,27 @@ async fn a_disk_that_fills_in_the_middle_loses_nothing() {
     let mut files = std::fs::read_dir(folder.join("state")).unwrap().map(|file| file.unwrap().path());
     assert!(files.all(|file| file.extension().is_none_or(|end| end != "torn")), "what did not fit left no torn line");
     operator.run(&back).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_torn_and_damaged_local_log_is_reported_and_loses_no_change() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let before = swarm.spec("shop_a").await;
+    operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0"]).await.exit(0);
+    let files = std::fs::read_dir(&operator.given.state).unwrap().map(|file| file.unwrap().path());
+    let log = files.into_iter().find(|file| file.extension().is_some_and(|end| end == "jsonl")).unwrap();
+    let mut text = std::fs::read(&log).unwrap();
+    text.truncate(text.len() - 20);
+    text[40] ^= 1;
+    std::fs::write(&log, text).unwrap();
+
+    let checked = operator.run(&["journal", "check"]).await.exit(0);
+    assert!(checked.err.contains("moved an incomplete last line"), "{checked:?}");
+    assert!(checked.err.contains(".jsonl:1: line left out"), "{checked:?}");
+    let history = operator.run(&["history", "shop", "--json"]).await.exit(0);
+    assert!(history.err.contains(".jsonl:1: line left out"), "{history:?}");
+    assert_eq!(history.json()["changes"][0]["outcome"], "done");
+    operator.run(&["rollback", "shop", "--settle", "0", "--ack"]).await.exit(0);
+    assert_eq!(swarm.spec("shop_a").await, before);
 }

@@ -90,7 +90,7 @@ async fn the_console_asks_for_both_before_it_resumes_a_change() {
     desk.press("C");
     assert!(desk.text().contains("cluster sim is protected: a change needs a reason"), "{}", desk.text());
     desk.key_in("the rest\n");
-    assert!(desk.text().contains("protected: type the cluster's name"), "{}", desk.text());
+    assert!(desk.text().contains("protected: type sim,"), "{}", desk.text());
     desk.key_in("sim\n");
     assert!(desk.text().contains("Take this change over?"), "{}", desk.text());
     assert_eq!(operator.writes().len(), writes);

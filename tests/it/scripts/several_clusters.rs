@@ -2,6 +2,7 @@
 
 use pinnace::cli::run_on_several;
 
+use super::keys::Desk;
 use super::*;
 
 /// A swarm with two versions of an image, and one that is built on a base image and lists its packages.
@@ -128,6 +129,11 @@ async fn an_image_is_found_in_all_swarms_that_answer_and_the_others_are_named() 
     assert_eq!(first["newer_build"], "no");
 
     let text = run(&all, &["where", &format!("{HUB}/api:2")]).await.exit(4).out;
+    let row: Vec<&str> =
+        text.lines().nth(1).unwrap().split("  ").map(str::trim).filter(|cell| !cell.is_empty()).collect();
+    let change = pinnace_core::journal::short_id(first["change"].as_str().unwrap());
+    assert_eq!(row[..4], ["eu-1", "stack/shop", "shop_api", "running"], "{text}");
+    assert_eq!(row[5..], ["node-1", &format!("{}, change {change}", first["by"].as_str().unwrap())], "{text}");
     assert!(text.contains("runs in 2 of 12 clusters; "), "{text}");
     assert!(text.contains("no answer from slow-1, slow-2, slow-3, off"), "{text}");
 }
@@ -148,6 +154,36 @@ async fn by_platform_base_image_package_and_rollback() {
     let said = run(all, &["where", "--package", "openssl@3.0.16", "--json"]).await.exit(0);
     assert_eq!(found(&said, "running"), ["eu-3/shop_api"]);
     assert!(said.out.contains("openssl 3.0.16"), "{}", said.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_finds_the_same_in_all_clusters() {
+    let all = twelve().await;
+    let one = all[0].1.cluster.image(&format!("{HUB}/api:1")).await.known().unwrap().clone();
+    let given: Vec<_> = all[..3].iter().map(|(name, given)| (name.as_str(), given)).collect();
+    for (term, clusters) in [
+        (format!("digest:{}", one.children.last().unwrap()), &["eu-3"][..]),
+        (format!("base:{HUB}/debian:12"), &["eu-1", "eu-2"]),
+        ("package:openssl@3.0.17".to_owned(), &["eu-1", "eu-2"]),
+    ] {
+        let mut desk = Desk::over(&given, (120, 40), "");
+        desk.wait("the first cluster", 10, |text| text.contains("2 services healthy")).await;
+        desk.press("c /");
+        desk.type_in(&format!("shop_api {term}"));
+        desk.press("enter");
+        desk.idle(10).await;
+        let text = desk.text();
+        let has_one = |name: &&str| text.contains(&format!("{name} cluster  1 service found"));
+        assert_eq!(
+            given.iter().map(|(name, _)| *name).filter(has_one).collect::<Vec<_>>(),
+            clusters,
+            "{term}:\n{text}"
+        );
+        // The third image does not name its base.
+        let open =
+            text.lines().filter(|line| line.starts_with(" ? ") || line.contains("eu-3 cluster  1 service not known"));
+        assert_eq!(open.count(), if term.starts_with("base:") { 2 } else { 0 }, "{term}:\n{text}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -192,7 +228,7 @@ async fn the_next_manager_is_used_when_one_hangs_is_gone_or_belongs_to_another_s
     gone.store(true, Ordering::SeqCst);
     tokio::time::sleep(Duration::from_secs(120)).await;
     let why = context.cluster.world().await.map(drop).unwrap_err().to_string();
-    assert!(why.contains("refused; memory belongs to another swarm than the other managers"), "{why}");
+    assert!(why.contains("refused; memory belongs to another swarm than this cluster"), "{why}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,7 +14,7 @@ const NAMED: usize = 3;
 pub enum Degradation {
     /// The leader does not reach a majority of the managers.
     CutOff(CutOff),
-    /// Lists are answered, but a change was not accepted. Nobody knows whether the next one is, until it is sent.
+    /// Lists are answered, but a change was not confirmed. Nobody knows whether the next one is, until it is sent.
     WriteFailed(FailedWrite),
     /// Answers take long.
     Slow(SlowAnswers),
@@ -51,7 +51,7 @@ impl Degradation {
         match self {
             Self::CutOff(cut_off) => cut_off.describe(),
             Self::WriteFailed(write) => {
-                format!("this swarm answers, but did not accept the change sent at {}", clock(write.since))
+                format!("this swarm answers, but did not confirm the change sent at {}", clock(write.since))
             }
             Self::Slow(slow) => format!("answers take up to {} s since {}", slow.seconds, clock(slow.since)),
         }
@@ -177,7 +177,7 @@ mod tests {
                 &no_writes,
                 &live,
                 "write failed",
-                "this swarm answers, but did not accept the change sent at 00:01",
+                "this swarm answers, but did not confirm the change sent at 00:01",
             ),
             ("a* -b -c", &no_writes, &live, "cut off", "a does not reach the managers b, c, and accepts no changes"),
             ("a* b c", &slow, &live, "slow", "answers take up to 4 s since 00:02"),

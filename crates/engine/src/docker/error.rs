@@ -259,6 +259,9 @@ impl DockerError {
             "this engine no longer understands the calls of this pinnace"
         } else if let Self::Unreachable { address, kind, why, .. } = self {
             return unreachable_statement(*kind, address, why);
+        } else if let Self::Broken { address, why, .. } = self {
+            // Which call it hit is chance.
+            return format!("the connection to {address} broke: {why}");
         } else {
             return self.to_string();
         };
@@ -314,9 +317,6 @@ impl DockerError {
                 Some(401 | 403) => "allow this call in the proxy or authorization plugin before the engine",
                 Some(404) => "refresh: the object does not exist, or no longer exists",
                 Some(409) => "the name already exists; refresh and try again",
-                Some(400) if self.says("is too old") || self.says("is too new") => {
-                    "update pinnace or the engine: they have no API version in common"
-                }
                 Some(400..500) => "read the message: the engine refused the request",
                 _ => "read the engine's log on its host (journalctl -u docker)",
             }

@@ -20,9 +20,6 @@ use pinnace_core::sanitize::clean;
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);
 
-/// The trouble text for an engine that answers reads and hangs on writes.
-pub(super) const NO_WRITES: &str = "the manager answers reads but no writes; waiting for it";
-
 /// The reason why an automatic rollback leaves units as they are.
 const KEPT: &str = "not rolled back, because the image before was failing";
 
@@ -232,6 +229,14 @@ impl ChangeRun {
         }
     }
 
+    /// Finds out whether a manager that has not answered a write still answers reads, and describes that.
+    pub(super) async fn why_writes_hang(&self) -> String {
+        match self.keeper.reads().await {
+            Ok(()) => "the manager answers reads but no writes; waiting for it".to_owned(),
+            Err(fault) => format!("the manager does not answer; waiting for it: {}", fault.why()),
+        }
+    }
+
     /// Reports when slot writes begin to hang, and when they no longer do; an error once the lease is lost.
     pub(super) async fn report_slow_slot(&mut self) -> Result<(), LeaseLost> {
         if let Some(lost) = self.keeper.lost() {
@@ -239,10 +244,7 @@ impl ChangeRun {
         }
         let told = self.slow.is_some();
         if self.keeper.is_slow() && !told {
-            let why = match self.keeper.reads().await {
-                Ok(()) => NO_WRITES.to_owned(),
-                Err(fault) => format!("the manager does not answer; waiting for it: {}", fault.why()),
-            };
+            let why = self.why_writes_hang().await;
             self.emit(ChangeEventKind::Trouble { text: why.clone() });
             self.slow = Some(why);
         } else if told && !self.keeper.is_slow() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::lease::LeaseLost;
-use super::run::{ChangeRun, NO_WRITES};
+use super::run::ChangeRun;
 use crate::docker::{DockerError, ObjectRevision, SpecEditState, TaskFilter, UpdateCredentials};
 use pinnace_core::change::{ChangeEventKind, UnitStep, node_overtaken, overtaken, replicas_set};
 use pinnace_core::journal::{Direction, UnitState, UpdateIntent};
@@ -227,8 +227,14 @@ impl ChangeRun {
         let posted = if let Ok(posted) = tokio::time::timeout(SLOW, &mut posting).await {
             posted
         } else {
-            self.trouble(NO_WRITES);
-            let posted = posting.await;
+            self.trouble("the manager has not answered the update yet; waiting for it");
+            let posted = tokio::select! {
+                posted = &mut posting => posted,
+                why = self.why_writes_hang() => {
+                    self.trouble(&why);
+                    posting.await
+                }
+            };
             self.trouble("");
             posted
         };

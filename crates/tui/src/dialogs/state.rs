@@ -107,7 +107,8 @@ impl FooterInputPurpose {
             Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v"),
             Self::Reason => ("reason ", "shown in the history; press enter to keep it"),
             Self::ReasonFor(_) => ("reason ", "protected: type why, and press enter to continue"),
-            Self::ClusterName(_) => ("cluster ", "protected: type the cluster's name, and press enter to continue"),
+            // The footer's hint names the cluster.
+            Self::ClusterName(_) => ("cluster ", ""),
             Self::Replicas => ("replicas ", "press enter to plan this number; 0 stops the service"),
             Self::LogFilter => {
                 ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr")

@@ -7,6 +7,7 @@ use crate::dialogs::state::{FooterInput, FooterInputPurpose};
 use crate::state::State;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::width::width;
+use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::SharedSort as _;
 
 /// Writes the label, the text with its cursor, and the help at the end of the line.
@@ -15,6 +16,9 @@ pub(super) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, state: &State,
     // Only the fleet's filter knows fields.
     let is_plain = input.what == FooterInputPurpose::Filter && !state.screens.is_empty();
     let hint = if is_plain { "words that the rows must have; a ! before a word hides them" } else { hint };
+    let named = matches!(input.what, FooterInputPurpose::ClusterName(_)).then(|| clean(&state.cluster().name));
+    let named = named.map(|name| format!("protected: type {name}, and press enter to continue"));
+    let hint = named.as_deref().unwrap_or(hint);
     pen.put(StyleRole::Key, label);
     put_text(pen, input, theme);
     let help = &input.help;

@@ -18,21 +18,23 @@ use crate::screens;
 use crate::screens::change::lookup as change;
 use crate::screens::change::unfinished_change_texts::runs_elsewhere;
 use crate::screens::plan::group_queue;
-use crate::state::{Screen, State, WriteProtection};
-use pinnace_core::journal::GroupHistory;
+use crate::state::{ClusterState, Screen, State, WriteProtection};
+use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::HealthState as Health;
 use pinnace_core::swarm::{GroupKey, NodeState};
 use pinnace_core::time::age;
-use pinnace_core::world::{ConnectionState, Degradation, World};
+use pinnace_core::world::{ConnectionState, Degradation};
 
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::width::{end, middle, width};
 
 /// The least room for a hint in the banner, in cells.
 const LEAST_HINT: usize = 18;
+/// The least cells for a problem that is cut to make room for its hint.
+const LEAST_CAUSE: usize = 60;
 
 /// Draws the header, and the banner if there is one.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
@@ -103,7 +105,10 @@ fn elsewhere(state: &State, room: usize) -> String {
     let count =
         format!("{} other {} attention", all.len(), if all.len() == 1 { "cluster needs" } else { "clusters need" });
     let names = all.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(", ");
-    [names, count].into_iter().find(|text| !all.is_empty() && width(text) <= room).unwrap_or_default()
+    [names, count, "trouble elsewhere".to_owned()]
+        .into_iter()
+        .find(|text| !all.is_empty() && width(text) <= room)
+        .unwrap_or_default()
 }
 
 /// Puts a problem with its hint on one line; if they are too long, they are cut, and the key that shows all is named.
@@ -123,7 +128,7 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     // The age is at the front of the text, and the cause at its end.
     let free = free.saturating_sub(width(&more) + between);
     let beside = free.saturating_sub(width(&banner.hint).min(LEAST_HINT) + between);
-    let text = middle(&banner.text, if width(&banner.text) <= free { free } else { beside });
+    let text = middle(&banner.text, if width(&banner.text) <= free || beside < LEAST_CAUSE { free } else { beside });
     pen.put(StyleRole::Error, &text);
     let left = free.saturating_sub(width(&text) + between);
     if !banner.hint.is_empty() && left >= width(&banner.hint).min(LEAST_HINT) {
@@ -241,7 +246,7 @@ pub(crate) fn counts(state: &State, cluster: ClusterId, short: bool) -> ClusterC
     let troubled = world.troubled();
     let all = world.services.len() + of(Health::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
-    let (elsewhere, unfinished) = unfinished(state, world);
+    let (elsewhere, unfinished) = unfinished(&state.clusters[cluster]);
     let services = if short { "" } else { " services" };
     let mut parts = Vec::new();
     let mut note = |count: usize, text: String| {
@@ -295,10 +300,17 @@ pub(crate) fn counts(state: &State, cluster: ClusterId, short: bool) -> ClusterC
 }
 
 /// Counts the changes that other consoles carry out, and the unfinished ones that nobody does.
-fn unfinished(state: &State, world: &World) -> (usize, usize) {
-    let own = |id: &str| change::at_work(state).any(|(_, change)| change.change() == Some(id));
+fn unfinished(one: &ClusterState) -> (usize, usize) {
+    let world = &one.world;
+    // The journal's slot can be read before this console hears that it has claimed it, and after it has ended the change.
+    let own = |entry: &ChangeEntry| {
+        one.local_changes.iter().any(|local| match local.change() {
+            Some(change) => change == entry.slot.change && (local.is_at_work() || local.progress.ended.is_some()),
+            None => local.is_starting() && entry.slot.group().as_ref() == Some(&local.plan.group),
+        })
+    };
     let exists = |group: &GroupKey| *group == GroupKey::nodes() || world.members(group).next().is_some();
-    let open = world.histories().filter_map(GroupHistory::unfinished).filter(|entry| !own(&entry.slot.change));
+    let open = world.histories().filter_map(GroupHistory::unfinished).filter(|entry| !own(entry));
     let open = open.filter(|entry| entry.slot.group().is_some_and(|group| exists(&group)));
     let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_elsewhere(entry));
     (elsewhere.len(), unfinished.len())

@@ -230,8 +230,11 @@ impl ChangeRun {
 
     /// Reports a trouble if it is new; an empty text reports its end.
     pub(super) fn trouble(&mut self, text: &str) {
+        // Calls name a service by its id, which nobody knows.
+        let units = self.record.plan.units.iter().filter(|unit| !unit.service_id.is_empty());
+        let text = units.fold(text.to_owned(), |text, unit| text.replace(&unit.service_id, &unit.service));
         if self.progress.trouble != text {
-            self.emit(ChangeEventKind::Trouble { text: text.to_owned() });
+            self.emit(ChangeEventKind::Trouble { text });
         }
     }
 

@@ -6,6 +6,7 @@ use crate::action::{Action, KeyContext};
 use crate::banner::problem;
 use crate::config::{StyleRole, Theme};
 use crate::screens::fleet::rows::ClusterRow;
+use crate::screens::fleet::view::is_undecided;
 use crate::state::{ClusterState, State};
 use crate::widgets::header::counts;
 use crate::widgets::line_builder::{LineBuilder, ascii};
@@ -58,10 +59,7 @@ fn condition(row: &ClusterRow, state: &State, one: &ClusterState) -> Vec<(StyleR
             Some((StyleRole::Dim, format!("not connected{key}")))
         }
         _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
-        _ if !state.fleet.filter.is_empty() => {
-            let text = format!("{} {} found", row.services, plural(row.services, "service"));
-            Some((StyleRole::Text, text))
-        }
+        _ if !state.fleet.filter.is_empty() => return matches(row, state).into_iter().chain(problem).collect(),
         ConnectionState::Live | ConnectionState::Connecting if state.fleet.is_flat() && one.world.troubled() > 0 => {
             return others(&one.world).into_iter().chain(problem).collect();
         }
@@ -72,6 +70,20 @@ fn condition(row: &ClusterRow, state: &State, one: &ClusterState) -> Vec<(StyleR
         }
     };
     known.into_iter().chain(problem).collect()
+}
+
+/// Counts the services of a cluster that pass the filter, apart from those that only may.
+fn matches(row: &ClusterRow, state: &State) -> Vec<(StyleRole, String)> {
+    let list = state.fleet.list_of(row.cluster, state.active);
+    let rows = list.into_iter().flat_map(|list| list.rows.iter());
+    let open = rows.filter(|one| is_undecided(state, row.cluster, one)).count();
+    let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
+    // The rows of a folded cluster are not kept.
+    if !row.open && !state.fleet.is_flat() && state.fleet.filter.searches_images() {
+        return vec![(StyleRole::Text, text(row.services, "found or not known"))];
+    }
+    let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
+    found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
 }
 
 /// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.

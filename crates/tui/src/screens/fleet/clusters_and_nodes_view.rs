@@ -91,8 +91,18 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
     }
 }
 
+/// Returns a node's symbol, word and role; that it is well is not known while its cluster does not answer.
+fn sign_of(node: &Node, state: &State) -> (&'static str, &'static str, StyleRole) {
+    match signs::node(node, ascii(state)) {
+        (_, word, StyleRole::Ok) if matches!(state.world().link, ConnectionState::Lost { .. }) => {
+            ("?", word, StyleRole::Unknown)
+        }
+        known => known,
+    }
+}
+
 fn short_line(node: &Node, state: &State, theme: &Theme, room: usize) -> ratatui::text::Line<'static> {
-    let (sign, word, role) = signs::node(node, ascii(state));
+    let (sign, word, role) = sign_of(node, state);
     let what = if !word.is_empty() {
         word
     } else if node.leader {
@@ -160,8 +170,8 @@ pub fn line(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     let needed = cells_of_other_clusters(state);
     // The other clusters are worth more than the key that leads to the nodes.
     let nodes = nodes(state);
-    let with_key = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, room), ascii(state));
-    let without = nodes_line(&nodes, "", LineBuilder::new(theme, room), ascii(state));
+    let with_key = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, room), state);
+    let without = nodes_line(&nodes, "", LineBuilder::new(theme, room), state);
     let has_clusters = needed > 0 && without.room() >= needed;
     let mut pen = if has_clusters && with_key.room() < needed { without } else { with_key };
     if has_clusters {
@@ -172,7 +182,7 @@ pub fn line(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         let key = key.unwrap_or_default();
         let heading = "  CLUSTERS ";
         let left = room.saturating_sub(width(heading) + width(&key) + 1);
-        pen = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, left), ascii(state));
+        pen = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, left), state);
         let mut clusters = LineBuilder::new(theme, room - left);
         clusters.put(StyleRole::TableHeader, heading).put(StyleRole::Key, &key);
         let cells = u16::try_from(left).unwrap_or(0).min(area.width);
@@ -182,13 +192,13 @@ pub fn line(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     draw(frame, area, 0, &pen.line());
 }
 
-fn nodes_line<'a>(nodes: &[&Node], key: &str, mut pen: LineBuilder<'a>, ascii: bool) -> LineBuilder<'a> {
+fn nodes_line<'a>(nodes: &[&Node], key: &str, mut pen: LineBuilder<'a>, state: &State) -> LineBuilder<'a> {
     pen.gap(1).put(StyleRole::TableHeader, "NODES");
     if !key.is_empty() {
         pen.gap(1).put(StyleRole::Key, key);
     }
     for (index, node) in nodes.iter().enumerate() {
-        let (sign, word, role) = signs::node(node, ascii);
+        let (sign, word, role) = sign_of(node, state);
         let word = if word.is_empty() && node.leader { "leader" } else { word };
         let name = middle(&clean(&node.hostname), 20);
         let needed = 4 + width(&name) + 1 + width(word);
@@ -293,7 +303,7 @@ fn nodes_table(state: &State, room: usize) -> TableColumns<'_, Node> {
         if state.fleet.node_order == order { signs::order(ascends, ascii(state)) } else { "" }
     };
     let name = Column::left("NODES", NAME, |pen, node: &Node, _| {
-        let (sign, _, role) = signs::node(node, ascii(state));
+        let (sign, _, role) = sign_of(node, state);
         pen.put(role, sign).gap(1).column(StyleRole::Text, &middle(&clean(&node.hostname), 20), 20);
     });
     let role = Column::left("ROLE", 9, |pen, node: &Node, cells| {

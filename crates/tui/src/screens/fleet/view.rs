@@ -65,9 +65,9 @@ fn heading(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         let shown = cluster_lists::rows(state).filter(|(_, row)| row.service().is_some()).count();
         pen.gap(1).put(StyleRole::Match, &format!("filter: {}", state.fleet.filter.typed()));
         pen.put(StyleRole::Dim, &format!("   {shown} shown"));
-        let open = if state.fleet.filter.searches_images() { undecided(state) } else { 0 };
+        let open = cluster_lists::rows(state).filter(|(cluster, row)| is_undecided(state, *cluster, row)).count();
         if open > 0 {
-            pen.put(StyleRole::Unknown, &format!(", {open} of them not known"));
+            pen.put(StyleRole::Unknown, &format!(", {open} of them not known (?)"));
         }
         let unchecked = if state.fleet.filter.asks_registries() { unchecked(state) } else { 0 };
         if unchecked > 0 {
@@ -86,14 +86,11 @@ fn heading(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     }
 }
 
-/// Counts the listed services that only may match, as nobody knows what is in their images.
-fn undecided(state: &State) -> usize {
-    let is_open = |(cluster, row): &(ClusterId, &FleetRow)| {
-        let facts = state.clusters.get(*cluster).map(|one| &one.facts);
-        let image = row.service().map(|row| row.image.as_str());
-        image.zip(facts).is_some_and(|(image, facts)| state.fleet.filter.open_queries(image, facts).1)
-    };
-    cluster_lists::rows(state).filter(is_open).count()
+/// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
+pub(super) fn is_undecided(state: &State, cluster: ClusterId, row: &FleetRow) -> bool {
+    let filter = &state.fleet.filter;
+    let facts = &state.clusters[cluster].facts;
+    filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
 }
 
 fn rows(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
@@ -112,6 +109,11 @@ fn rows(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
             }
         }
         let Some(at) = line.checked_sub(fleet.top) else { continue };
+        if is_undecided(state, cluster, one) {
+            let mut pen = LineBuilder::new(theme, 2);
+            pen.gap(1).put(StyleRole::Unknown, "?");
+            draw(frame, Rect { width: area.width.min(2), ..area }, at, &pen.line());
+        }
         marks_view::row(frame, area, at, marks::share(state, cluster, one), (state, theme));
         // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
         if place == cursor {

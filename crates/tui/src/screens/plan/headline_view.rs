@@ -9,7 +9,7 @@ use crate::screens::change::state::image_at;
 use crate::screens::plan::state::{AcknowledgementState, Freshness, PauseMode, PlanState, headline};
 use crate::screens::plan::view::PlanView;
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::width::width;
+use crate::widgets::width::{end, width};
 use pinnace_core::plan::{CredentialOrigin, Plan, plural};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -31,7 +31,16 @@ impl PlanView<'_> {
         let (text, role) = self.staleness(self.worst());
         let mut pen = self.pen();
         let count = self.screen.each().count();
-        pen.gap(1).put(StyleRole::Title, &format!("{count} plans, one for each group")).gap(2);
+        pen.gap(1).put(StyleRole::Title, &format!("{count} plans, one for each group"));
+        let mut clusters: Vec<String> =
+            self.screen.each().map(|plan| clean(self.state.clusters[plan.cluster].title())).collect();
+        clusters.dedup();
+        if clusters.len() > 1 {
+            let order = format!(" · {}", clusters.join(", then "));
+            let order = end(&order, pen.room().saturating_sub(width(&text) + 2));
+            pen.put(StyleRole::Text, &order);
+        }
+        pen.gap(2);
         pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
         pen.line()
     }

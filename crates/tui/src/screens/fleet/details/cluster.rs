@@ -7,6 +7,7 @@ use crate::widgets::detail_lines::DetailLines;
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
+use pinnace_core::world::ConnectionState;
 
 /// Adds the details of the active cluster.
 pub(super) fn add(page: &mut DetailLines<'_>, state: &State) {
@@ -16,11 +17,9 @@ pub(super) fn add(page: &mut DetailLines<'_>, state: &State) {
     let nodes = &one.world.nodes;
     if !nodes.is_empty() {
         let ready = nodes.values().filter(|node| node.state == NodeState::Ready).count();
-        page.text(
-            0,
-            &[(StyleRole::Text, format!("{ready} of {} {} ready", nodes.len(), plural(nodes.len(), "node")))],
-            1,
-        );
+        let when = if matches!(one.world.link, ConnectionState::Lost { .. }) { " at the last answer" } else { "" };
+        let text = format!("{ready} of {} {} ready{when}", nodes.len(), plural(nodes.len(), "node"));
+        page.text(0, &[(StyleRole::Text, text)], 2);
     }
     if let Some(problem) = problem(state, state.active) {
         page.section("PROBLEM", "");
