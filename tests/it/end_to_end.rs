@@ -142,3 +142,29 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
 }
+
+#[test]
+fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
+    let Some(lab) = Lab::get() else { return };
+    let (old, new) = (lab.push("it/hangup/pg:1", "sleep", &[]), lab.push("it/hangup/pg:2", "sleep", &[]));
+    let group =
+        Group::new(&lab, "database", |name| [1, 2].map(|host| instance(&lab, name, "n1", host, &old.text)).into());
+    group.wait_until_up();
+    group.record(&lab);
+    let (mut terminal, _folder) = Terminal::console(&lab, (80, 24), "settle_seconds = 8\n");
+    terminal.wait("first screen", SOON, |text| text.contains("SERVICES"));
+    pin(&mut terminal, &group, "1", "2");
+    terminal.press("s");
+    terminal.choose("apply");
+    wait_for("the first update", 30, || (lab.engine(2).image(&group.services[0]) == new.pinned()).then_some(()));
+    terminal.hang_up();
+    terminal.end(Duration::from_secs(90));
+    terminal.assert_given_back();
+    assert_eq!(group.slots(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
+    // The claim was given up: another operator need not wait for it to expire.
+    let other = lab.program(2);
+    let history = other.run(&["history", &group.text, "--json"]).exit(0).json();
+    assert_eq!(history["changes"][0]["owner"], "none");
+    other.run(&["resume", history["changes"][0]["id"].as_str().unwrap(), "--continue", "--settle", "0"]).exit(0);
+    assert_eq!(lab.engine(2).image(&group.services[1]), new.pinned());
+}

@@ -58,7 +58,6 @@ impl SshHosts {
     }
 
     fn serve(&self, name: &str, address: u8, engine: &Path) {
-        let log = self.text(&format!("{name}.log"));
         let config = format!(
             "ListenAddress 127.{}.0.{address}\nPort {PORT}\nHostKey {}\nAuthorizedKeysFile {}\nPidFile {}\nStrictModes no\n\
              UsePAM no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nLogLevel VERBOSE\n\
@@ -69,9 +68,13 @@ impl SshHosts {
             self.text(&format!("{name}.pid")),
             engine.display()
         );
-        let path = self.path(&format!("{name}.conf"));
-        std::fs::write(&path, config).unwrap();
-        run(Command::new("/usr/sbin/sshd").arg("-f").arg(path).args(["-E", &log]));
+        std::fs::write(self.path(&format!("{name}.conf")), config).unwrap();
+        self.listen(name);
+    }
+
+    fn listen(&self, name: &str) {
+        let [config, log] = ["conf", "log"].map(|ending| self.text(&format!("{name}.{ending}")));
+        run(Command::new("/usr/sbin/sshd").args(["-f", &config, "-E", &log]));
         wait_for("sshd", 10, || self.pid(name));
     }
 
@@ -83,6 +86,19 @@ impl SshHosts {
     fn cut(&self) {
         let server = self.pid("mgr").unwrap().to_string();
         assert!(Command::new("pkill").args(["-KILL", "-P", &server]).status().unwrap().success(), "no connection");
+    }
+
+    /// Kills the manager's `sshd` with its connections, and starts it again once it was missed.
+    fn kill_and_restart(&self) {
+        let refusals = || std::fs::read_to_string(self.path("jump.log")).unwrap().matches("connect_to ").count();
+        let (server, before) = (self.pid("mgr").unwrap().to_string(), refusals());
+        // Stopped first, it accepts no connection between the two kills.
+        run(Command::new("kill").args(["-STOP", &server]));
+        self.cut();
+        run(Command::new("kill").args(["-KILL", &server]));
+        std::fs::remove_file(self.path("mgr.pid")).unwrap();
+        wait_for("a refused attempt to connect", 60, || (refusals() > before).then_some(()));
+        self.listen("mgr");
     }
 
     /// Returns the largest number of channels that were open at the same time in one connection to the manager.
@@ -199,11 +215,11 @@ fn a_lost_connection_loses_no_change() {
     let mut args = vec!["apply", &group.name, "--settle", "0"];
     args.extend(pins.iter().map(String::as_str));
     let running = program.start(&args);
-    for updated in ["d", "dd"] {
+    for (updated, interrupt) in [("d", SshHosts::kill_and_restart as fn(&SshHosts)), ("dd", SshHosts::cut)] {
         wait_for("a finished unit", 60, || {
             group.slots().first().is_some_and(|slot| slot.1.starts_with(updated)).then_some(())
         });
-        hosts.cut();
+        interrupt(&hosts);
     }
     running.end().exit(0);
     assert_eq!(group.slots().iter().map(|slot| slot.1.as_str()).collect::<Vec<_>>(), ["ddd"]);

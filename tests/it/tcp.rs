@@ -1,6 +1,8 @@
 //! Engines behind TCP, with TLS and without: each node of the lab also listens on the loopback address of its own network
 //! namespace, where these tests start the program.
 
+use std::process::Command;
+
 use crate::end_to_end::there_and_back;
 use crate::lab::{Lab, Said};
 use crate::terminal::Terminal;
@@ -71,4 +73,29 @@ fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
         terminal.press("\u{3}");
         terminal.end(within);
     }
+}
+
+#[test]
+fn the_contexts_that_docker_made_are_read_with_their_certificates() {
+    let Some(lab) = Lab::get() else { return };
+    let program = lab.program(WITH_TLS).started_by(beside(&lab, WITH_TLS));
+    let secured = |client: &str| {
+        let folder = lab.folder.join("tls").join(client).display().to_string();
+        format!("host=tcp://127.0.0.1:2376,ca={folder}/ca.pem,cert={folder}/cert.pem,key={folder}/key.pem")
+    };
+    let local = format!("host=unix://{}", lab.socket(2).display());
+    for (name, endpoint) in [("secured", secured("operator")), ("stranger", secured("stranger")), ("local", local)] {
+        let mut docker = Command::new("docker");
+        docker.args(["context", "create", name, "--docker", &endpoint]);
+        let made = docker.env("DOCKER_CONFIG", program.home().join("docker")).output().unwrap();
+        assert!(made.status.success(), "{made:?}");
+    }
+    let all = program.run(&["status", "--all", "--json"]).json();
+    let of =
+        |name: &str| all["clusters"].as_array().unwrap().iter().find(|one| one["cluster"] == name).unwrap().clone();
+    for name in ["secured", "local"] {
+        assert!(of(name)["output"]["services"].as_array().is_some_and(|all| !all.is_empty()), "{}", of(name));
+    }
+    let refused = program.run(&["status", "--context", "stranger"]).exit(4);
+    assert!(refused.err.contains("refuses this client's certificate"), "{refused:?}");
 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::lab::Lab;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
+use rustix::process::{Pid, Signal, kill_process};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 /// A program in a terminal.
@@ -136,6 +137,11 @@ impl Terminal {
     /// Returns the program's process id.
     pub fn pid(&self) -> i32 {
         i32::try_from(self.child.process_id().unwrap()).unwrap()
+    }
+
+    /// Sends the signal that the end of an SSH connection causes.
+    pub fn hang_up(&self) {
+        kill_process(Pid::from_raw(self.pid()).unwrap(), Signal::HUP).unwrap();
     }
 
     /// Does what a shell does when its job is stopped: the terminal reads whole lines again, and the shell writes this.
