@@ -1,4 +1,4 @@
-"""The parts with a slow line, and with one thing of unusual size."""
+"""The parts with a slow line, with many clusters, and with one thing of unusual size."""
 import base64
 import contextlib
 import hashlib
@@ -14,10 +14,10 @@ import time
 import uuid
 from datetime import UTC, datetime
 
-from benchmark.figures import OPTIONS, by_turns, duration, row, volume
+from benchmark.figures import OPTIONS, by_turns, count_of, duration, ratio_of, row, volume
 from benchmark.parts import first_screen, median_and_p99
 from benchmark.programs import COMPLETE, Console, run
-from benchmark.swarms import FAILS, Engine, simulated, world
+from benchmark.swarms import FAILS, Engine, Proxy, simulated, world
 
 ROUND_TRIP = 0.4  # seconds
 RATE = 8000  # bytes in a second: 64 kbit/s
@@ -180,6 +180,45 @@ def many_tasks():
             with_small(f"Its own screen opens, {name}", opens, "10 tasks", median),
             with_small(f"Key to painted frame in its own screen, {name}", keys, "10 tasks"),
             row(f"Memory, {name}", volume(memory[1]), f"10 tasks {volume(memory[0])}", memory[1] / memory[0])]
+
+
+def many_clusters():
+    """Eight swarms that answer, three that hang and one that is down, beside one swarm."""
+    with contextlib.ExitStack() as stack:
+        paths = [stack.enter_context(simulated(f"seed = {seed}\n{world(100)}"))[0] for seed in range(1, 9)]
+        proxies = [Proxy.of_engine(path) for path in paths]
+        silent = [f"{paths[0]}.{at}" for at in range(4)]
+        for path in silent[:3]:
+            listener = stack.enter_context(socket.socket(socket.AF_UNIX))
+            listener.bind(path)
+            listener.listen()
+
+        def console(first, *others):
+            settings = os.path.join(OPTIONS.folder, "clusters.toml")
+            with open(settings, "w") as file:
+                file.write('theme = "night"\n')
+                file.writelines(f'[[cluster]]\nname = "c{at}"\nhost = "unix://{path}"\n' for at, path in enumerate([first, *others]))
+            return Console(first, options=["--config", settings])
+
+        def start(engines):
+            with console(*engines) as one:
+                return one.wait(COMPLETE) - one.begun
+
+        def first_seconds(engines):
+            before = sum(len(proxy.requests) for proxy in proxies)
+            with console(*engines) as one:
+                one.wait(COMPLETE)
+                one.rest(12)
+                return sum(len(proxy.requests) for proxy in proxies) - before, one.memory(), one.hang_up()
+
+        one, twelve = by_turns({1: lambda: start(paths[:1]), 12: lambda: start(paths + silent)}).values()
+        watched = [proxy.path for proxy in proxies]
+        few, many = first_seconds(watched[:1]), first_seconds(watched + silent)
+    name = "12 clusters of 100 services, 4 without an answer"
+    return [row(f"Start to first screen, {name}", median(twelve, duration), f"1 cluster {median(one, duration)}", ratio_of(twelve, one)),
+            row(f"The first 12 s, {name}", count_of(many[0], "call"), f"1 cluster {count_of(few[0], 'call')}", many[0] / few[0]),
+            row(f"Memory, {name}", volume(many[1]), f"1 cluster {volume(few[1])}", many[1] / few[1]),
+            row(f"Hang-up to the end of the process, {name}", duration(many[2]), f"1 cluster {duration(few[2])}")]
 
 
 def long_pins():

@@ -70,10 +70,10 @@ class Console:
 
     CHOSEN = selection_color()
 
-    def __init__(self, path, screen=SCREEN):
+    def __init__(self, path, screen=SCREEN, options=()):
         self.folder = tempfile.TemporaryDirectory()
         self.unread, self.bytes, self.row, self.is_down = b"", 0, None, False
-        self.pid, self.terminal, self.begun = start_in_terminal([OPTIONS.program], environment(path, XDG_STATE_HOME=self.folder.name), screen)
+        self.pid, self.terminal, self.begun = start_in_terminal([OPTIONS.program, *options], environment(path, XDG_STATE_HOME=self.folder.name), screen)
         self.arrived = self.begun  # the time at which the last bytes were read
 
     def __enter__(self):
@@ -84,6 +84,14 @@ class Console:
         os.waitpid(self.pid, 0)
         os.close(self.terminal)
         self.folder.cleanup()
+
+    def hang_up(self):
+        """Closes the terminal, as the end of an SSH connection does; returns the seconds until the program has ended."""
+        begun, closed = time.monotonic(), os.open(os.devnull, os.O_RDONLY)
+        os.dup2(closed, self.terminal)
+        os.close(closed)
+        os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOWAIT)
+        return time.monotonic() - begun
 
     def resize(self, height, width):
         fcntl.ioctl(self.terminal, termios.TIOCSWINSZ, struct.pack("HHHH", height, width, 0, 0))
