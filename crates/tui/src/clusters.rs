@@ -103,3 +103,25 @@ impl State {
         if is_clear { name } else { format!("{name} in {}", clean(self.clusters[cluster].title())) }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::state::WriteProtection;
+
+    #[test]
+    fn the_guard_of_a_cluster_that_does_not_answer_holds_for_its_swarm() {
+        let answering = |swarm: &str| {
+            let mut one = ClusterState::new(swarm, "");
+            one.world.engine.swarm = swarm.to_owned();
+            one
+        };
+        let configured_swarm = Some("a".to_owned());
+        let silent =
+            ClusterState { guard: WriteProtection::ReadOnly, configured_swarm, ..ClusterState::new("prod", "") };
+        let mut all = Clusters(vec![answering("a"), answering("b"), silent]);
+        all.share_guards(ClusterId(0));
+        all.share_guards(ClusterId(1));
+        assert_eq!([all.0[0].guard, all.0[1].guard], [WriteProtection::ReadOnly, WriteProtection::None]);
+    }
+}
