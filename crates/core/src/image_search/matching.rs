@@ -185,8 +185,7 @@ fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &
 /// Returns whether a package has a version, or one that continues it: distributions add an epoch and their own revision, as in
 /// `1:3.0.16-1~deb12u1` (Debian Policy 5.6.12).
 fn is_version(has: &str, wanted: &str) -> bool {
-    let upstream = has.split_once(':').map_or(has, |(_, rest)| rest).trim_start_matches('v');
-    let continues =
-        |text: &str| text.strip_prefix(wanted).is_some_and(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()));
-    continues(has) || continues(upstream)
+    let has = has.split_once(':').filter(|_| !wanted.contains(':')).map_or(has, |(_, upstream)| upstream);
+    let rest = has.trim_start_matches('v').strip_prefix(wanted.trim_start_matches('v').trim_end_matches('.'));
+    rest.is_some_and(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
 }
