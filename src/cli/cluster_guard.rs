@@ -6,7 +6,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 
 use super::Exit;
 use super::args::SharedApplyArgs;
-use super::clusters::{ClusterChoice, ClusterEndpoint, ClusterReach, context_names, known};
+use super::clusters::{ClusterChoice, ClusterEndpoint, ClusterReach, context_names, contexts};
 use super::session::Session;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Plan, PlanKind};
@@ -26,14 +26,7 @@ pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only
     if !settings.guards.is_empty() {
         names.extend(context_names(addresses));
     }
-    let guards = || settings.guards.iter().filter(|guard| names.iter().any(|name| guard.is_for(name)));
-    if read_only || tables.iter().any(|table| table.read_only) || guards().any(|guard| guard.read_only) {
-        WriteProtection::ReadOnly
-    } else if tables.iter().any(|table| table.protected) || guards().any(|guard| guard.protected) {
-        WriteProtection::Protected
-    } else {
-        WriteProtection::None
-    }
+    if read_only { WriteProtection::ReadOnly } else { WriteProtection::of(settings, &tables, &names) }
 }
 
 /// Returns the tables of the configuration for a cluster, that of its name first.
@@ -48,21 +41,30 @@ pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> V
 /// Finds a stricter protection under another address: asks the guarded clusters and contexts whether they are this swarm, and
 /// warns of those that do not answer.
 pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
+    let settings = &session.config.settings;
     let mut found = (session.guard, session.name.clone());
-    let stricter = |choice: ClusterChoice| {
-        let Ok(ClusterReach::Endpoint(endpoint)) = choice.reach else { return None };
-        let guard = guard_of(&session.config.settings, &choice.name, &endpoint.addresses(), false);
-        (guard > session.guard).then_some((guard, choice.name, endpoint))
+    let configured = settings.clusters.iter().map(|one| (ClusterChoice::configured(one), one.swarm.as_ref()));
+    let is_other = |context: &ClusterChoice| tables(settings, "", &context.addresses()).is_empty();
+    let contexts = contexts().into_iter().filter(|context| !context.addresses().is_empty() && is_other(context));
+    let stricter = |(choice, swarm): (ClusterChoice, _)| {
+        let guard = guard_of(settings, &choice.name, &choice.addresses(), false);
+        (guard > session.guard).then_some((guard, choice, swarm))
     };
-    let others: Vec<_> = known(&session.config).into_iter().filter_map(stricter).collect();
+    let others: Vec<_> = configured.chain(contexts.map(|context| (context, None))).filter_map(stricter).collect();
     if others.is_empty() {
         return found;
     }
     let Ok(own) = session.cluster.docker.info().await else { return found };
-    let mut answers: FuturesUnordered<_> = others.iter().map(async |other| (other, swarm_of(&other.2).await)).collect();
-    while let Some(((guard, name, _), swarm)) = answers.next().await {
+    let own = &own.engine.swarm;
+    let ask = async |(guard, choice, configured): (WriteProtection, ClusterChoice, Option<&String>)| {
+        // The configuration may name a swarm that the cluster had before.
+        let answer = if configured == Some(own) { None } else { swarm_of(&choice).await };
+        (guard, choice.name, answer.or_else(|| configured.cloned()))
+    };
+    let mut answers: FuturesUnordered<_> = others.into_iter().map(ask).collect();
+    while let Some((guard, name, swarm)) = answers.next().await {
         match swarm {
-            Some(swarm) if swarm == own.engine.swarm && *guard > found.0 => found = (*guard, name.clone()),
+            Some(swarm) if swarm == *own && guard > found.0 => found = (guard, name),
             Some(_) => {}
             None => session.out.note(&clean(&format!(
                 "warning: guarded cluster {name} does not answer, so it is not known whether this is the same swarm; \
@@ -73,13 +75,10 @@ pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
     found
 }
 
-/// Returns the id of a cluster's swarm, by the configuration or by one of its managers; `None` if nobody says it.
-async fn swarm_of(endpoint: &ClusterEndpoint) -> Option<String> {
-    let docker = endpoint.connect(true).ok()?;
-    if let Some(id) = docker.expected_swarm() {
-        return Some(id.to_owned());
-    }
-    let info = tokio::time::timeout(PATIENCE, docker.info()).await.ok()?.ok()?;
+/// Asks a cluster for the id of its swarm; `None` if no manager says it.
+async fn swarm_of(choice: &ClusterChoice) -> Option<String> {
+    let Ok(ClusterReach::Endpoint(endpoint)) = &choice.reach else { return None };
+    let info = tokio::time::timeout(PATIENCE, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
     // A manager without a leader does not name its swarm.
     Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
 }

@@ -17,16 +17,12 @@ pub struct ClusterEndpoint {
     pub first: Endpoint,
     /// The managers to use when the first one does not answer.
     others: Vec<EngineAddress>,
-    /// The id of their swarm, if the configuration names it.
-    swarm: Option<String>,
 }
 
 impl ClusterEndpoint {
     /// Creates the client; nothing is sent yet.
     pub fn connect(&self, read_only: bool) -> Result<Docker, DockerError> {
-        let docker = Docker::with_other_managers(self.first.clone(), &self.others, read_only)?;
-        self.swarm.iter().for_each(|id| docker.expect_swarm(id));
-        Ok(docker)
+        Docker::with_other_managers(self.first.clone(), &self.others, read_only)
     }
 
     /// Returns the addresses of all managers.
@@ -45,9 +41,8 @@ impl ClusterEndpoint {
 
     /// Returns the endpoint of a cluster of the configuration.
     pub fn configured(settings: &ClusterSettings) -> Result<Self, DockerError> {
-        let swarm = settings.swarm.clone();
         let hosts = match &settings.reach {
-            EndpointSetting::Context(context) => return Ok(Self { swarm, ..Self::of_context(context)? }),
+            EndpointSetting::Context(context) => return Self::of_context(context),
             EndpointSetting::Hosts(hosts) => hosts,
         };
         let endpoint = |host: &String| EndpointInputs::from_env(Some(host.clone()), None).endpoint();
@@ -56,7 +51,7 @@ impl ClusterEndpoint {
             why: format!("cluster {} has no host", settings.name),
             hint: "name its managers under `host` in the configuration".to_owned(),
         };
-        Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect(), swarm })
+        Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect() })
     }
 }
 
@@ -68,7 +63,7 @@ pub fn canonical(address: &str) -> String {
 
 impl From<Endpoint> for ClusterEndpoint {
     fn from(first: Endpoint) -> Self {
-        Self { first, others: Vec::new(), swarm: None }
+        Self { first, others: Vec::new() }
     }
 }
 
@@ -97,7 +92,13 @@ impl ClusterChoice {
         Self { name: name.to_owned(), reach: reach.map(ClusterReach::Endpoint), is_unnamed: false }
     }
 
-    fn addresses(&self) -> Vec<String> {
+    /// Returns a cluster of the configuration.
+    pub fn configured(settings: &ClusterSettings) -> Self {
+        Self::new(&settings.name, ClusterEndpoint::configured(settings))
+    }
+
+    /// Returns the addresses of its managers; none if it cannot be reached.
+    pub fn addresses(&self) -> Vec<String> {
         match &self.reach {
             Ok(ClusterReach::Endpoint(endpoint)) => endpoint.addresses(),
             _ => Vec::new(),
@@ -130,7 +131,7 @@ fn named(name: &str, config: &Config) -> Result<ClusterChoice, Failure> {
     let Some(settings) = config.settings.clusters.iter().find(|one| one.name == name) else {
         return Ok(ClusterChoice::new(name, context));
     };
-    let configured = ClusterChoice::new(name, ClusterEndpoint::configured(settings));
+    let configured = ClusterChoice::configured(settings);
     // A command must not go to the other cluster of the same name.
     if context.is_ok_and(|context| !configured.addresses().contains(&canonical(&context.first.host.address()))) {
         return Err(usage(
@@ -178,21 +179,15 @@ pub fn of_console(common: &CommonArgs, config: &Config) -> Vec<ClusterChoice> {
     if common.context.len() > 1 {
         return common.context.iter().skip(1).filter_map(|name| named(name, config).ok()).collect();
     }
-    known(config)
-}
-
-/// Returns the clusters of the configuration, and Docker's other contexts.
-pub fn known(config: &Config) -> Vec<ClusterChoice> {
     without_doubles(configured(config).into_iter().chain(contexts()).collect())
 }
 
 fn configured(config: &Config) -> Vec<ClusterChoice> {
-    let choice = |one: &ClusterSettings| ClusterChoice::new(&one.name, ClusterEndpoint::configured(one));
-    config.settings.clusters.iter().map(choice).collect()
+    config.settings.clusters.iter().map(ClusterChoice::configured).collect()
 }
 
 /// Returns Docker's contexts, and those that cannot be read with the reason.
-fn contexts() -> Vec<ClusterChoice> {
+pub fn contexts() -> Vec<ClusterChoice> {
     let list = EndpointInputs::from_env(None, None).contexts();
     let context = |name: &String| ClusterChoice::new(name, ClusterEndpoint::of_context(name));
     let broken = |why: &String| {

@@ -43,12 +43,9 @@ impl Session {
         let first = ConsoleCluster { name: self.name, cluster: self.cluster, guard: self.guard, is_open: true };
         let (mut clusters, mut unusable) = (vec![first], Vec::new());
         for choice in clusters::of_console(common, &self.config) {
+            let addresses = choice.addresses();
             let ClusterChoice { name, reach, is_unnamed } = choice;
             let settings = self.config.settings.clusters.iter().find(|one| one.name == name).filter(|_| !is_unnamed);
-            let addresses = match &reach {
-                Ok(ClusterReach::Endpoint(endpoint)) => endpoint.addresses(),
-                _ => Vec::new(),
-            };
             let guard = guard_of(&self.config.settings, &name, &addresses, read_only);
             let docker = reach.and_then(|reach| match reach {
                 ClusterReach::Endpoint(endpoint) => endpoint.connect(guard == WriteProtection::ReadOnly).map(Some),
@@ -72,6 +69,7 @@ impl Session {
                 }
                 continue;
             }
+            docker.expect_swarm(settings.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
             let cluster = Cluster::new(docker, operator_credentials()).with_versions(self.versions.clone());
             let cluster = cluster.with_state(self.state.clone());
             let cluster = if is_local { cluster.with_local_journal() } else { cluster };

@@ -38,7 +38,7 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
         TimelinePrinter { out: session.out.clone(), json: args.json, only, since, printed: BTreeSet::new() };
     printer.print(&world, |_| true);
     if args.follow {
-        return follow(session, &stage.common, printer).await;
+        return follow(guarded(session).await, &stage.common, printer).await;
     }
     if printer.printed.is_empty() && !args.json {
         session.out.line("nothing happened that this machine or the journal knows of");
@@ -48,19 +48,22 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
 
 /// Watches without a console, and prints what happens from now on; ends when the process is told to.
 pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
-    if let Some(exit) = obstacle(&session, None, GuardQuestions::None).await {
-        return Ok(exit);
+    let session = guarded(Session::open(stage)?).await;
+    if session.guard == WriteProtection::ReadOnly {
+        return Ok(obstacle(&session, None, GuardQuestions::None).await.unwrap_or(Exit::Choice));
     }
     let since = Some(session.cluster.docker.clock().now());
     let printer = TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new() };
     follow(session, &stage.common, printer).await
 }
 
+/// Gives a session the protection that its swarm has under other addresses: these are not watched here.
+async fn guarded(session: Session) -> Session {
+    Session { guard: guard_of_swarm(&session).await.0, ..session }
+}
+
 /// Records what happens, and prints each new entry of the timeline.
-async fn follow(mut session: Session, common: &CommonArgs, mut printer: TimelinePrinter) -> Result<Exit, Failure> {
-    // The swarm may be read-only under another address, which is not watched here.
-    session.guard = guard_of_swarm(&session).await.0;
+async fn follow(session: Session, common: &CommonArgs, mut printer: TimelinePrinter) -> Result<Exit, Failure> {
     if let Some(folder) = session.state.as_deref().filter(|_| session.guard != WriteProtection::ReadOnly)
         && let Err(cause) = check_room(folder)
     {

@@ -216,13 +216,15 @@ impl Session {
         let read_only = common.read_only || config.settings.read_only;
         let addresses = endpoint.addresses();
         let guard = guard_of(&config.settings, &name, &addresses, read_only);
-        let name = tables(&config.settings, &name, &addresses).first().map_or(name, |own| own.name.clone());
+        let table = tables(&config.settings, &name, &addresses).first().copied();
+        let name = table.map_or(name, |own| own.name.clone());
         let read_only = guard == WriteProtection::ReadOnly;
         // Later there is nobody to ask: the console has the terminal. Several clusters would ask at the same time.
         if stage.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
             endpoint.first.host.log_in_at_terminal()?;
         }
         let docker = endpoint.connect(read_only)?;
+        docker.expect_swarm(table.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
         let credentials = operator_credentials();
         let state = state_folder();
         let keep = CacheFolder { folder: state.clone(), read_only };

@@ -82,7 +82,6 @@ async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
 fn listed(one: &ConsoleCluster) -> ClusterState {
     let shown = ClusterState {
         guard: one.guard,
-        configured_swarm: one.cluster.docker.expected_swarm().map(str::to_owned),
         has_local_journal: one.cluster.journal.is_local(),
         ..ClusterState::new(&one.name, &one.cluster.docker.address())
     };

@@ -9,6 +9,8 @@ use crate::secrets::Simulated;
 
 const SCALE: &[&str] = &["scale", "shop_a=2", "--ack", "--settle", "0"];
 
+const ANOTHER: &str = "swarm = 'w4vz1ka0f3qj8x5tn2ldy7hce'";
+
 #[test]
 fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
     let simulated = Simulated::start();
@@ -43,6 +45,8 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
         ),
         ("another address", operator(&(cluster(&format!("'{direct}'")) + "read_only = true")), vec![]),
         ("the id of its swarm", operator(&format!("{down}swarm = {swarm}")), vec![]),
+        ("the id alone", operator(&format!("[[cluster]]\nname = 'gone'\nread_only = true\nswarm = {swarm}")), vec![]),
+        ("an outdated id", operator(&(cluster(&format!("'{direct}'")) + "read_only = true\n" + ANOTHER)), vec![]),
     ];
     ways.extend(by_context(&watched).map(|program| ("its Docker context", program, vec![])));
     ways.extend(by_context(&direct).map(|program| ("a Docker context with another address", program, vec![])));
@@ -53,8 +57,10 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
         }
         assert!(!proxy.calls().iter().any(Call::is_write), "{way}: {:?}", proxy.calls());
     }
-    let other = operator(&format!("{own}swarm = 'another'")).run(&[SCALE, &["--context", "prod-eu"]].concat()).exit(4);
-    assert!(other.err.contains("belongs to another swarm"), "{other:?}");
+    for flags in [["--context", "prod-eu"], ["--host", &watched]] {
+        let other = operator(&format!("{own}{ANOTHER}")).run(&[SCALE, &flags].concat()).exit(4);
+        assert!(other.err.contains("belongs to another swarm"), "{other:?}");
+    }
     let said = operator(&format!("{down}{}", guard("test*"))).run(SCALE).exit(0);
     assert!(said.err.contains("guarded cluster prod-eu does not answer"), "{said:?}");
     assert!(proxy.calls().iter().any(Call::landed), "guards of other clusters forbid nothing");

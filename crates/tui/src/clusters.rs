@@ -2,7 +2,8 @@
 
 use std::ops::{Index, IndexMut};
 
-use crate::state::{ClusterState, State};
+use crate::config::{ClusterSettings, Settings};
+use crate::state::{ClusterState, State, WriteProtection};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
 
@@ -60,12 +61,14 @@ impl Clusters {
     }
 
     /// Gives all entries of one swarm its strictest protection: a swarm can be reached by several addresses.
-    pub(crate) fn share_guards(&mut self, id: ClusterId) {
+    /// The configuration can name the swarm of a cluster that does not answer.
+    pub(crate) fn share_guards(&mut self, id: ClusterId, settings: &Settings) {
         let swarm = self[id].world.engine.swarm.clone();
-        let is_same = |one: &&mut ClusterState| {
-            !swarm.is_empty() && (one.world.engine.swarm == swarm || one.configured_swarm.as_ref() == Some(&swarm))
-        };
-        let Some(guard) = self.0.iter_mut().filter(is_same).map(|one| one.guard).max() else { return };
+        let is_same = |one: &&mut ClusterState| !swarm.is_empty() && one.world.engine.swarm == swarm;
+        let tables: Vec<_> = settings.clusters.iter().filter(|table| table.swarm.as_ref() == Some(&swarm)).collect();
+        let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
+        let configured = WriteProtection::of(settings, &tables, &names);
+        let guard = self.0.iter_mut().filter(is_same).map(|one| one.guard).fold(configured, Ord::max);
         self.0.iter_mut().filter(is_same).for_each(|one| one.guard = guard);
     }
 
@@ -77,6 +80,20 @@ impl Clusters {
     /// Returns the position of a cluster in the list; for an unknown id, the last position.
     pub(crate) fn place(&self, id: ClusterId) -> usize {
         id.0.min(self.0.len() - 1)
+    }
+}
+
+impl WriteProtection {
+    /// Returns the strictest protection of a cluster, by its tables in the configuration and the guards for its names.
+    pub fn of(settings: &Settings, tables: &[&ClusterSettings], names: &[String]) -> Self {
+        let guards = || settings.guards.iter().filter(|guard| names.iter().any(|name| guard.is_for(name)));
+        if tables.iter().any(|table| table.read_only) || guards().any(|guard| guard.read_only) {
+            Self::ReadOnly
+        } else if tables.iter().any(|table| table.protected) || guards().any(|guard| guard.protected) {
+            Self::Protected
+        } else {
+            Self::None
+        }
     }
 }
 
@@ -107,7 +124,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::WriteProtection;
+    use crate::config::EndpointSetting;
 
     #[test]
     fn the_guard_of_a_cluster_that_does_not_answer_holds_for_its_swarm() {
@@ -116,12 +133,13 @@ mod tests {
             one.world.engine.swarm = swarm.to_owned();
             one
         };
-        let configured_swarm = Some("a".to_owned());
-        let silent =
-            ClusterState { guard: WriteProtection::ReadOnly, configured_swarm, ..ClusterState::new("prod", "") };
-        let mut all = Clusters(vec![answering("a"), answering("b"), silent]);
-        all.share_guards(ClusterId(0));
-        all.share_guards(ClusterId(1));
+        let reach = EndpointSetting::Context("gone".to_owned());
+        let swarm = Some("a".to_owned());
+        let silent = ClusterSettings { name: "prod".to_owned(), reach, swarm, read_only: true, protected: false };
+        let settings = Settings { clusters: vec![silent], ..Settings::default() };
+        let mut all = Clusters(vec![answering("a"), answering("b")]);
+        all.share_guards(ClusterId(0), &settings);
+        all.share_guards(ClusterId(1), &settings);
         assert_eq!([all.0[0].guard, all.0[1].guard], [WriteProtection::ReadOnly, WriteProtection::None]);
     }
 }

@@ -227,8 +227,6 @@ pub struct ClusterState {
     pub facts: Facts,
     /// The protection against changes.
     pub guard: WriteProtection,
-    /// The id of its swarm in the configuration, which is known also while it does not answer.
-    pub configured_swarm: Option<String>,
     /// True if the changes are journaled on this machine, and not in the swarm.
     pub has_local_journal: bool,
     /// The registries that did not answer, by host.
@@ -279,7 +277,6 @@ impl ClusterState {
             world: World::default(),
             facts: Facts::default(),
             guard: WriteProtection::None,
-            configured_swarm: None,
             has_local_journal: false,
             unreachable: BTreeMap::new(),
             answered: BTreeSet::new(),

@@ -123,16 +123,11 @@ impl Docker {
         Ok(tasks)
     }
 
-    /// Sets the id of the swarm, unless one is known. From then on, [`Docker::ping`] refuses an engine of another swarm.
+    /// Sets the id of the swarm, unless it is empty or one is known. From then on, [`Docker::ping`] refuses an engine of another swarm.
     pub fn expect_swarm(&self, id: &str) {
         if !id.is_empty() {
             self.managers().swarm.get_or_init(|| id.to_owned());
         }
-    }
-
-    /// Returns the id of the swarm, if it is known.
-    pub fn expected_swarm(&self) -> Option<&str> {
-        self.managers().swarm.get().map(String::as_str)
     }
 
     /// Reads the engine's info.

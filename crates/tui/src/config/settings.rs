@@ -195,7 +195,7 @@ impl Settings {
             if let Err(warning) = settings.set(&reader, &entry, names, &mut warnings) {
                 warnings.push(warning);
             }
-            if !["read_only", "cluster", "guard"].contains(&entry.key) {
+            if !["cluster", "guard"].contains(&entry.key) && nearest(entry.key, KEYS) != Some("read_only") {
                 settings.guards.extend(cluster_guards::misplaced(&reader, &entry, &mut warnings));
             }
         }
@@ -296,7 +296,7 @@ fn cluster(
             "name" => string(text, &part).map(|value| name = Some(value)),
             "host" => strings(text, &part).map(|value| host = Some(value)),
             "context" => string(text, &part).map(|value| context = Some(value)),
-            "swarm" => string(text, &part).map(|value| swarm = Some(value)),
+            "swarm" => swarm_id(text, &part).map(|value| swarm = Some(value)),
             "read_only" => reader.forbid(&mut read_only, &part),
             "protected" => reader.forbid(&mut protected, &part),
             key => {
@@ -335,6 +335,13 @@ fn string(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, Co
         DeValue::String(_) => Err(text.warning(&entry.span, format!("`{}` is empty", entry.key), None)),
         _ => Err(entry.mistyped(text, "a string")),
     }
+}
+
+/// Reads the id of a swarm. A part of one would match no swarm.
+fn swarm_id(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, ConfigWarning> {
+    let hint = || Some("copy all 25 characters of the ClusterID that `docker info` prints".to_owned());
+    let id = Some(string(text, entry)?).filter(|id| id.len() == 25);
+    id.ok_or_else(|| text.warning(&entry.span, "`swarm` is not the id of a swarm".to_owned(), hint()))
 }
 
 /// Reads a string, or a list of strings that is not empty.

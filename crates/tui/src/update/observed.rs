@@ -30,7 +30,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
             screen.order = None;
         }
     }
-    state.clusters.share_guards(cluster);
+    state.clusters.share_guards(cluster, &state.config.settings);
     state.follow_up.rows |= match (is_only_services, touched.is_empty()) {
         (false, _) => cluster_lists::outdate(state, cluster),
         (true, false) => cluster_lists::outdate_groups(state, cluster, &touched),

@@ -42,14 +42,16 @@ pub(super) fn misplaced(
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Vec<ClusterGuard> {
+    let meant = nearest(entry.key, ["read_only", "protected"]);
     let inner = match entry.value {
         DeValue::Table(table) => in_order(table),
         DeValue::Array(_) => tables(&reader.text, entry, warnings),
-        DeValue::Boolean(true) if ["read_only", "protected"].contains(&entry.key) => {
+        DeValue::Boolean(false) => Vec::new(),
+        _ if meant.is_some() => {
             let message = format!("`{}` has no cluster here, so it counts for all clusters", entry.key);
             let hint = "move it into a `[[cluster]]` or a `[[guard]]`".to_owned();
             warnings.push(reader.text.warning(&entry.key_span, message, Some(hint)));
-            return vec![ClusterGuard { cluster: None, read_only: entry.key == "read_only", protected: true }];
+            return vec![ClusterGuard { cluster: None, read_only: meant == Some("read_only"), protected: true }];
         }
         _ => Vec::new(),
     };

@@ -96,6 +96,8 @@ fn a_slip_in_a_guard_still_guards() {
 fn a_guard_in_the_wrong_place_counts_for_all_clusters() {
     for (text, is_read_only) in [
         ("protected = true", false),
+        ("protected = 'true'", false),
+        ("[manifest]\nreadonly = true", true),
         ("[manifest]\nread_only = true", true),
         ("[[accent]]\ncluster = 'a'\ncolor = 'red'\nprotected = true", false),
         ("[[guards]]\ncluster = 'a'\nread_only = true", true),
