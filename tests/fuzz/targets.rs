@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use pinnace::console::player::Player;
 use pinnace::console::screen_recording::ScreenRecording;
+use pinnace_core::finding::Code;
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::local_log::{LocalEvent, fold};
 use pinnace_core::journal::{StoredConfig, record_size};
@@ -57,9 +58,10 @@ fn pin_document(data: &[u8]) {
     }
     for scope in document.pins.keys() {
         let edited = pins::read(&pins::set(&text, scope, "r/a:9"));
-        assert_eq!(edited.pins.get(scope).map(String::as_str), Some("r/a:9"), "{scope:?}");
-        // What can be read of a broken text depends on all of it.
+        // What can be read of a broken text depends on all of it. It must stay broken then: that blocks every plan.
         let is_whole = document.slips.is_empty();
+        let is_set = edited.pins.get(scope).is_some_and(|pin| pin == "r/a:9");
+        assert!(is_set || (!is_whole && edited.slips.iter().any(|slip| slip.code == Code::PinSyntax)), "{scope:?}");
         assert!(!is_whole || edited.pins.len() == document.pins.len(), "{scope:?}: other pins change too");
     }
 }

@@ -1,6 +1,6 @@
 //! Edits of pin documents as text: setting and clearing one pin, and the initial document of a group.
 
-use super::{PinDoc, PinScope, key_by, keys_of, read};
+use super::{PinScope, key_by, keys_of, read};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 use crate::world::World;
 
@@ -8,30 +8,6 @@ use crate::world::World;
 pub fn set(text: &str, key: &PinScope, image: &str) -> String {
     let doc = read(text);
     let value = toml::Value::from(image).to_string();
-    let edited = with_value(text, &doc, key, &value);
-    // In a broken text, the quotes of the old value may have closed a string that now runs over the new one.
-    if doc.slips.is_empty() || read(&edited).pins.get(key).is_some_and(|pin| pin == image.trim()) {
-        return edited;
-    }
-    let prefix = section_path(key).map(|path| path + ".").unwrap_or_default();
-    format!("{prefix}image = {value}\n{edited}")
-}
-
-/// Returns the dotted key of a pin's section; `None` for the pin of the group, which has no section.
-fn section_path(key: &PinScope) -> Option<String> {
-    let name = |name: &str| -> String {
-        let bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
-        if bare { name.to_owned() } else { toml::Value::from(name).to_string() }
-    };
-    match key {
-        PinScope::Group => None,
-        PinScope::Member(member) => Some(format!("node.{}", name(member))),
-        PinScope::Service(service) => Some(format!("service.{}", name(service))),
-    }
-}
-
-/// Writes a value at the place of a pin; a missing place is added.
-fn with_value(text: &str, doc: &PinDoc, key: &PinScope, value: &str) -> String {
     if let Some(at) = doc.place.get(key) {
         return format!("{}{value}{}", &text[..at.start], &text[at.end..]);
     }
@@ -40,9 +16,17 @@ fn with_value(text: &str, doc: &PinDoc, key: &PinScope, value: &str) -> String {
         let gap = if text[..end].ends_with('\n') { "" } else { "\n" };
         return format!("{}{gap}image = {value}\n{}", &text[..end], &text[end..]);
     }
-    let Some(section) = section_path(key) else {
-        let at = first_section(text);
-        return format!("{}image = {value}\n{}", &text[..at], &text[at..]);
+    let name = |name: &str| -> String {
+        let bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+        if bare { name.to_owned() } else { toml::Value::from(name).to_string() }
+    };
+    let section = match key {
+        PinScope::Group => {
+            let at = first_section(text);
+            return format!("{}image = {value}\n{}", &text[..at], &text[at..]);
+        }
+        PinScope::Member(member) => format!("[node.{}]", name(member)),
+        PinScope::Service(service) => format!("[service.{}]", name(service)),
     };
     let gap = if text.is_empty() || text.ends_with("\n\n") {
         ""
@@ -51,7 +35,7 @@ fn with_value(text: &str, doc: &PinDoc, key: &PinScope, value: &str) -> String {
     } else {
         "\n\n"
     };
-    format!("{text}{gap}[{section}]\nimage = {value}\n")
+    format!("{text}{gap}{section}\nimage = {value}\n")
 }
 
 /// Returns the byte offset of the first section, before which a top-level key must stand.
