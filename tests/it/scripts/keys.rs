@@ -54,8 +54,7 @@ impl Desk {
         let (inbox, messages) = MsgSender::new();
         let clock = given[0].1.cluster.docker.clock();
         let size = TerminalSize { width: size.0, height: size.1 };
-        let is_protected = |name: &str| settings.guards.iter().any(|guard| guard.protected && guard.is_for(name));
-        let guard = |name: &str| if is_protected(name) { WriteProtection::Protected } else { WriteProtection::None };
+        let guard = |name: &str| WriteProtection::of(&settings, &[], &[name.to_owned()]);
         let shown = |name: &str| ClusterState { guard: guard(name), ..ClusterState::new(name, "memory") };
         let clusters = given.iter().map(|(name, _)| shown(name)).collect();
         let state = State::new(clusters, config, size, clock.now(), 0);

@@ -22,7 +22,7 @@ pub struct ClusterGuard {
 
 impl ClusterGuard {
     /// Returns whether the guard is for a cluster with this name.
-    pub fn is_for(&self, name: &str) -> bool {
+    pub(crate) fn is_for(&self, name: &str) -> bool {
         self.cluster.as_ref().is_none_or(|pattern| pattern.matches(name))
     }
 }
