@@ -328,7 +328,7 @@ def flowing_logs(chatty):
 
 
 def commands():
-    """Commands beside those of Docker: on the lab if it is up, else on a simulated swarm."""
+    """Commands beside those of Docker: on the lab, or without root on a simulated swarm."""
     registry, path = os.environ.get("PINNACE_LAB_REGISTRY"), os.environ.get("DOCKER_HOST", "").removeprefix("unix://")
     if registry:
         refs = [f"{registry}/bench/app:{tag}" for tag in "12"]
@@ -348,7 +348,8 @@ def measure_commands(name, path, refs):
         return run("docker", *command, path=path)[0]
 
     def pinnace(*command):
-        return run(OPTIONS.program, *command, path=path)[0]
+        # Services of the lab are in trouble.
+        return run(OPTIONS.program, *command, path=path, ok=(0, 1) if command[0] == "status" else (0,))[0]
 
     def update(side):
         ref = refs[len(updated[side]) % 2 - 1]
