@@ -291,3 +291,19 @@ async fn a_narrow_header_still_says_that_other_clusters_are_in_trouble() {
     let mut desk = Desk::over(&[("prod-eu", &here.given), ("prod-us", &down), ("edge", &down)], (80, 24), settings);
     desk.wait("both kinds of trouble", 30, |text| text.contains("attention · trouble elsewhere")).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_own_change_does_not_run_elsewhere_for_another_manager_of_its_swarm() {
+    let [prod] = swarms();
+    let (one, other) = (prod.at("node-1"), prod.at("node-2"));
+    let mut desk = Desk::over(&[("one", &one.given), ("other", &other.given)], (200, 60), "settle_seconds = 3600\n");
+    desk.wait("the first cluster", 10, |text| text.contains("1 service healthy")).await;
+    desk.press("G d");
+    desk.wait("the plan", 10, |text| text.contains("plan is up to date")).await;
+    desk.press("w a");
+    desk.idle(20).await;
+    desk.press("esc c");
+    let text = desk.text();
+    assert!(text.contains("1 change running") && text.contains("other cluster"), "{text}");
+    assert!(!text.contains("running elsewhere"), "{text}");
+}

@@ -18,7 +18,7 @@ use crate::screens;
 use crate::screens::change::lookup as change;
 use crate::screens::change::unfinished_change_texts::runs_elsewhere;
 use crate::screens::plan::group_queue;
-use crate::state::{ClusterState, Screen, State, WriteProtection};
+use crate::state::{Screen, State, WriteProtection};
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
@@ -246,7 +246,7 @@ pub(crate) fn counts(state: &State, cluster: ClusterId, short: bool) -> ClusterC
     let troubled = world.troubled();
     let all = world.services.len() + of(Health::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
-    let (elsewhere, unfinished) = unfinished(&state.clusters[cluster]);
+    let (elsewhere, unfinished) = unfinished(state, cluster);
     let services = if short { "" } else { " services" };
     let mut parts = Vec::new();
     let mut note = |count: usize, text: String| {
@@ -300,13 +300,16 @@ pub(crate) fn counts(state: &State, cluster: ClusterId, short: bool) -> ClusterC
 }
 
 /// Counts the changes that other consoles carry out, and the unfinished ones that nobody does.
-fn unfinished(one: &ClusterState) -> (usize, usize) {
-    let world = &one.world;
-    // The journal's slot can be read before this console hears that it has claimed it, and after it has ended the change.
+fn unfinished(state: &State, cluster: ClusterId) -> (usize, usize) {
+    let world = &state.clusters[cluster].world;
+    // The journal's slot can be read before this console hears that it has claimed it, and after it has ended the change. Two
+    // clusters can be one swarm.
     let own = |entry: &ChangeEntry| {
-        one.local_changes.iter().any(|local| match local.change() {
+        let mut all =
+            state.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
+        all.any(|(id, local)| match local.change() {
             Some(change) => change == entry.slot.change && (local.is_at_work() || local.progress.ended.is_some()),
-            None => local.is_starting() && entry.slot.group().as_ref() == Some(&local.plan.group),
+            None => id == cluster && local.is_starting() && entry.slot.group().as_ref() == Some(&local.plan.group),
         })
     };
     let exists = |group: &GroupKey| *group == GroupKey::nodes() || world.members(group).next().is_some();
