@@ -6,7 +6,7 @@ use crate::action::{Action, KeyContext};
 use crate::banner::problem;
 use crate::config::{StyleRole, Theme};
 use crate::screens::fleet::rows::ClusterRow;
-use crate::screens::fleet::view::is_undecided;
+use crate::screens::fleet::view::count_undecided;
 use crate::state::{ClusterState, State};
 use crate::widgets::header::counts;
 use crate::widgets::line_builder::{LineBuilder, ascii};
@@ -74,14 +74,13 @@ fn condition(row: &ClusterRow, state: &State, one: &ClusterState) -> Vec<(StyleR
 
 /// Counts the services of a cluster that pass the filter, apart from those that only may.
 fn matches(row: &ClusterRow, state: &State) -> Vec<(StyleRole, String)> {
-    let list = state.fleet.list_of(row.cluster, state.active);
-    let rows = list.into_iter().flat_map(|list| list.rows.iter());
-    let open = rows.filter(|one| is_undecided(state, row.cluster, one)).count();
     let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
     // The rows of a folded cluster are not kept.
     if !row.open && !state.fleet.is_flat() && state.fleet.filter.searches_images() {
         return vec![(StyleRole::Text, text(row.services, "found or not known"))];
     }
+    let rows = state.fleet.list_of(row.cluster, state.active).into_iter().flat_map(|list| list.rows.iter());
+    let open = count_undecided(state, rows.map(|one| (row.cluster, one)));
     let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
     found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
 }

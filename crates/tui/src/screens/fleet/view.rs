@@ -65,7 +65,7 @@ fn heading(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         let shown = cluster_lists::rows(state).filter(|(_, row)| row.service().is_some()).count();
         pen.gap(1).put(StyleRole::Match, &format!("filter: {}", state.fleet.filter.typed()));
         pen.put(StyleRole::Dim, &format!("   {shown} shown"));
-        let open = cluster_lists::rows(state).filter(|(cluster, row)| is_undecided(state, *cluster, row)).count();
+        let open = count_undecided(state, cluster_lists::rows(state));
         if open > 0 {
             pen.put(StyleRole::Unknown, &format!(", {open} of them not known (?)"));
         }
@@ -87,10 +87,18 @@ fn heading(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
 }
 
 /// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
-pub(super) fn is_undecided(state: &State, cluster: ClusterId, row: &FleetRow) -> bool {
+fn is_undecided(state: &State, cluster: ClusterId, row: &FleetRow) -> bool {
     let filter = &state.fleet.filter;
     let facts = &state.clusters[cluster].facts;
     filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
+}
+
+/// Counts the rows that only may match the filter. Most filters have none, and then no row is looked at.
+pub(super) fn count_undecided<'a>(state: &State, rows: impl Iterator<Item = (ClusterId, &'a FleetRow)>) -> usize {
+    if !state.fleet.filter.searches_images() {
+        return 0;
+    }
+    rows.filter(|(cluster, row)| is_undecided(state, *cluster, row)).count()
 }
 
 fn rows(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
