@@ -94,6 +94,18 @@ impl Engine {
         up
     }
 
+    /// Describes each task of a service in a line, for the message of a failed test: the lab is gone by then.
+    pub fn describe_tasks(&self, service: &str) -> String {
+        let line = |task: &Value| {
+            let paths = ["/CreatedAt", "/Slot", "/ID", "/NodeID", "/DesiredState", "/UpdatedAt", "/Status/State"];
+            let paths = paths.into_iter().chain(["/Status/Err", "/Spec/ContainerSpec/Image"]);
+            paths.filter_map(|path| task.pointer(path)).map(Value::to_string).collect::<Vec<_>>().join(" ")
+        };
+        let mut lines: Vec<String> = self.list("tasks", &[("service", service)]).iter().map(line).collect();
+        lines.sort();
+        lines.join("\n")
+    }
+
     /// Sets a service's image, as another operator would.
     pub fn set_image(&self, service: &str, image: &str) {
         // The index moves with every step of a rollout, so the update is retried.

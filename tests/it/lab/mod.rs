@@ -13,7 +13,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub use engine::{Engine, raw_spec};
 pub use group::{Group, instance, part};
@@ -68,6 +68,20 @@ impl Lab {
     /// Returns the program, connected to the manager on node 1, 2 or 3, with its own folders.
     pub fn program(&self, node: usize) -> Program {
         Program::new(&self.sockets[node - 1])
+    }
+
+    /// Waits until the engine's orchestrator has handled everything that happened so far.
+    ///
+    /// It handles the events of all replicated services in one queue, each with the service as it was then. If it lags, it finds
+    /// the start of a rollout that has been paused since, and replaces one more task (seen on Docker Engine 28.5.2). The task of a
+    /// new service is made behind all that.
+    pub fn wait_for_orchestrator(&self) {
+        let template = json!({"ContainerSpec": {"Image": "unused:1"}, "Placement": {"Constraints": ["node.id==none"]}});
+        let marker = Group::new(self, "service", |name| vec![json!({"Name": name, "TaskTemplate": template})]);
+        wait_for("the orchestrator to catch up", 60, || {
+            let tasks = self.engine(1).list("tasks", &[("service", &marker.name)]);
+            tasks.iter().any(|task| task["Status"]["Err"].is_string()).then_some(())
+        });
     }
 
     /// Builds an image and pushes it to the registry without a login.

@@ -134,29 +134,36 @@ fn state(lab: &Lab, group: &Group) -> String {
     service["UpdateStatus"]["State"].as_str().unwrap_or_default().to_owned()
 }
 
-/// Deploys a bad tag: the rollout pauses with one of three tasks down.
+/// Deploys a bad tag, so that the rollout pauses; returns the image before, and the tasks that are left: two of three, or one
+/// if the engine lagged.
 fn badly(lab: &Lab, old: &Image) -> (Group, String, BTreeSet<String>) {
     let group = deployed(lab, &old.text);
     let (before, tasks) = (lab.engine(1).image(&group.services[0]), ids(&group));
     let file = compose(&format!("{}/it/rollouts/app:nosuch", lab.registry));
     docker(lab, &["stack", "deploy", "-c", file.path().to_str().unwrap(), &group.name]);
     wait_for("the rollout to be paused", 60, || (state(lab, &group) == "paused").then_some(()));
-    wait_for("two of three to be left", 20, || (ids(&group).len() == 2).then_some(()));
-    (group, before, tasks)
+    lab.wait_for_orchestrator();
+    let left = ids(&group);
+    assert!(left.is_subset(&tasks) && (1..=2).contains(&left.len()), "{}", describe(lab, &group));
+    (group, before, left)
 }
 
-fn is_back(lab: &Lab, group: &Group, before: &str, tasks: &BTreeSet<String>) {
+fn describe(lab: &Lab, group: &Group) -> String {
+    lab.engine(1).describe_tasks(&group.services[0])
+}
+
+fn is_back(lab: &Lab, group: &Group, before: &str, left: &BTreeSet<String>) {
     group.wait_until_up();
     assert_eq!(lab.engine(2).image(&group.services[0]), before);
-    assert_eq!(tasks.intersection(&ids(group)).count(), 2, "two of three are the same");
+    assert!(left.is_subset(&ids(group)), "{left:?} stay:\n{}", describe(lab, group));
 }
 
 fn back_by_verb(lab: &Lab, old: &Image) {
     let (group, before, tasks) = badly(lab, old);
     let plan = lab.program(2).run(&["rollback", &group.name, "--dry-run", "--json"]).exit(0).json();
-    assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 1, "stays": 2 }), "{plan:#}");
+    assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 3 - tasks.len(), "stays": tasks.len() }), "{plan:#}");
     let said = lab.program(2).run(&["rollback", &group.name, "--settle", "2"]).exit(0);
-    assert!(said.out.contains("1 restarts, 2 stay"), "{}", said.out);
+    assert!(said.out.contains(&format!("{} stay", tasks.len())), "{}", said.out);
     is_back(lab, &group, &before, &tasks);
 }
 
@@ -171,7 +178,8 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.wait("the service alone", soon, |text| text.contains("1 shown"));
     terminal.press("ggG");
     terminal.press("R");
-    terminal.wait("the plan back", soon, |text| text.contains("plan is up to date") && text.contains("2 stay"));
+    let stay = format!("{} stay", tasks.len());
+    terminal.wait("the plan back", soon, |text| text.contains("plan is up to date") && text.contains(&stay));
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));
     is_back(lab, &group, &before, &tasks);
