@@ -97,7 +97,7 @@ fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
     let stops = look.service.policy.on_failure == FailureAction::Rollback
         && match state {
             None => look.waited < SILENT,
-            Some(state) => matches!(state, UpdateState::Updating | UpdateState::RollbackStarted),
+            Some(state) => state.is_in_progress(),
         };
     let lying = state == Some(&UpdateState::RollbackCompleted) && look.direction == Direction::Forward;
     if let Some(task) = look.failure() {

@@ -148,6 +148,13 @@ words! {
     }
 }
 
+impl UpdateState {
+    /// Returns whether the engine is replacing tasks, for an update or for its rollback.
+    pub fn is_in_progress(&self) -> bool {
+        matches!(self, Self::Updating | Self::RollbackStarted)
+    }
+}
+
 words! {
     /// The engine's action when a new task fails during a rollout.
     FailureAction {

@@ -192,7 +192,7 @@ impl<'a> HealthInput<'a> {
         if let Some(state) = exited.filter(|_| running == 0 || self.exits_again()) {
             return state;
         }
-        let updating = matches!(update, Some(UpdateState::Updating | UpdateState::RollbackStarted));
+        let updating = update.is_some_and(UpdateState::is_in_progress);
         if running < desired {
             let started = self.service.update.as_ref().and_then(|update| update.started);
             let stalled = running == 0 && started.is_some_and(|at| self.now.since(at) >= STALLED);

@@ -29,6 +29,8 @@ struct TrackedService {
     /// Set when fewer tasks run than should: the tasks come and go between two lists, and a restart delay hides
     /// them from both.
     short: bool,
+    /// Set while the engine replaces its tasks: only the start and the end of a rollout are events.
+    is_rolling: bool,
     desired: u64,
     tasks: u64,
     /// A hash of the tasks that should run, with their states and errors.
@@ -106,6 +108,7 @@ impl TaskPollSelector {
             old.changed = service.updated;
             old.trouble = trouble;
             old.short = is_short(service, &self.open_nodes) || is_open_job(service);
+            old.is_rolling = service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
             old.desired = service.desired.unwrap_or(0);
             old.tasks = service.running.or(service.desired).unwrap_or(1);
         }
@@ -200,6 +203,15 @@ impl TaskPollSelector {
                 noted.tasks = count;
                 noted.newest = unread.or_else(|| noted.newest.take());
             }
+        }
+        if of.is_some() {
+            // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
+            let moves = |(id, noted): &(&String, &TrackedService)| {
+                noted.short || noted.is_stopping || (noted.is_rolling && self.in_view.contains(*id))
+            };
+            wanted.extend(self.services.iter().filter(moves).map(|(id, _)| id.clone()));
+            wanted.shared_sort();
+            wanted.dedup();
         }
         self.take_turns(wanted)
     }

@@ -146,6 +146,27 @@ fn many_tasks_are_listed_in_slices() {
 }
 
 #[test]
+fn trouble_does_not_wait_for_its_slice() {
+    let mut notes = TaskPollSelector::default();
+    let named = |name| sample::service(name, "i:1");
+    let update = |state| Some(UpdateStatus { state, message: String::new(), started: None, completed: None });
+    let listed = named("listed");
+    notes.services(&[
+        listed.clone(),
+        named("healthy"),
+        named("stopping"),
+        Service { running: Some(0), ..named("short") },
+        Service { update: update(UpdateState::Updating), ..named("updating") },
+        Service { update: update(UpdateState::Updating), ..named("updating-out-of-view") },
+        Service { update: update(UpdateState::RollbackCompleted), ..named("rolled-back") },
+    ]);
+    notes.view(&["healthy-id", "updating-id", "rolled-back-id"].map(str::to_owned).into());
+    let task = sample::task("t1", &listed, "a", TaskState::Running, 3600);
+    notes.history("stopping-id", &[Task { desired: TaskState::Shutdown, ..task.clone() }]);
+    assert_eq!(notes.running(Some(&[listed.id]), &[task]), ["stopping-id", "updating-id", "short-id"]);
+}
+
+#[test]
 fn histories_in_view_are_read_first_and_in_lists_of_bounded_size() {
     let mut notes = TaskPollSelector::default();
     let failing = |at| Service { running: Some(0), desired: Some(10), ..sample::service(&format!("s{at:03}"), "i:1") };
