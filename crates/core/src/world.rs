@@ -49,6 +49,8 @@ pub struct World {
     calls: CallHealth,
     /// Facts about the connected engine.
     pub engine: EngineInfo,
+    /// The id of another swarm that an address of the cluster was last found to lead to.
+    pub refused_swarm: Option<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
     /// Nodes by id.
@@ -111,6 +113,10 @@ impl World {
             Observation::Network { id, name } => return self.name_network(id, name),
             Observation::Engine(engine) => {
                 self.engine = engine;
+                return BTreeSet::new();
+            }
+            Observation::RefusedSwarm(id) => {
+                self.refused_swarm = Some(id);
                 return BTreeSet::new();
             }
             seen @ Observation::Nodes(_) if self.knows(&seen) => return BTreeSet::new(),

@@ -61,15 +61,21 @@ impl Clusters {
     }
 
     /// Gives all entries of one swarm its strictest protection: a swarm can be reached by several addresses.
-    /// The configuration can name the swarm of a cluster that does not answer.
+    /// The configuration can name the swarm of a cluster that does not answer. If that id is outdated, the cluster is refused,
+    /// and its guard holds for the swarm that its address leads to.
     pub(crate) fn share_guards(&mut self, id: ClusterId, settings: &Settings) {
-        let swarm = self[id].world.engine.swarm.clone();
-        let is_same = |one: &&mut ClusterState| !swarm.is_empty() && one.world.engine.swarm == swarm;
-        let tables: Vec<_> = settings.clusters.iter().filter(|table| table.swarm.as_ref() == Some(&swarm)).collect();
-        let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
-        let configured = WriteProtection::of(settings, &tables, &names);
-        let guard = self.0.iter_mut().filter(is_same).map(|one| one.guard).fold(configured, Ord::max);
-        self.0.iter_mut().filter(is_same).for_each(|one| one.guard = guard);
+        let swarms = [Some(self[id].world.engine.swarm.clone()), self[id].world.refused_swarm.clone()];
+        for swarm in swarms.into_iter().flatten().filter(|swarm| !swarm.is_empty()) {
+            let tables: Vec<_> =
+                settings.clusters.iter().filter(|table| table.swarm.as_ref() == Some(&swarm)).collect();
+            let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
+            let configured = WriteProtection::of(settings, &tables, &names);
+            let leads_to = |one: &&ClusterState| {
+                one.world.engine.swarm == swarm || one.world.refused_swarm.as_ref() == Some(&swarm)
+            };
+            let guard = self.0.iter().filter(leads_to).map(|one| one.guard).fold(configured, Ord::max);
+            self.0.iter_mut().filter(|one| one.world.engine.swarm == swarm).for_each(|one| one.guard = guard);
+        }
     }
 
     /// Returns the id of the cluster at this position of the list.

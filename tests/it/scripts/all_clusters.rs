@@ -307,3 +307,14 @@ async fn an_own_change_does_not_run_elsewhere_for_another_manager_of_its_swarm()
     assert!(text.contains("1 change running") && text.contains("other cluster"), "{text}");
     assert!(!text.contains("running elsewhere"), "{text}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_with_an_outdated_swarm_id_keeps_its_guard_under_another_address() {
+    let [prod] = swarms();
+    let (alias, named) = (prod.at("node-1"), prod.at("node-2"));
+    named.given.cluster.docker.expect_swarm("w4vz1ka0f3qj8x5tn2ldy7hce");
+    let settings = "[[guard]]\ncluster = 'prod'\nread_only = true\n";
+    let mut desk = Desk::over(&[("alias", &alias.given), ("prod", &named.given)], (200, 60), settings);
+    desk.wait("the refusal of the other cluster", 10, |text| text.contains("1 service healthy · prod: ")).await;
+    assert!(desk.lines()[0].to_lowercase().contains("read-only"), "{}", desk.text());
+}

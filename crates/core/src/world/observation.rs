@@ -19,6 +19,8 @@ pub enum Observation {
     Refreshed,
     /// Facts about the engine.
     Engine(EngineInfo),
+    /// The id of another swarm than the expected one, which an address of the cluster leads to.
+    RefusedSwarm(String),
     /// The name of a network.
     Network {
         /// The network's id.

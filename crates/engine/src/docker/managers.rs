@@ -1,7 +1,7 @@
 //! The managers of one cluster: the one in use, and the choice of the next one when it does not answer.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -31,6 +31,8 @@ pub(super) struct Managers {
     current: AtomicUsize,
     /// The id of their swarm, once it is known.
     pub(super) swarm: OnceLock<String>,
+    /// The id of the other swarm that one of them was last found in.
+    pub(super) refused_swarm: Mutex<Option<String>>,
 }
 
 impl Managers {
@@ -42,7 +44,7 @@ impl Managers {
             Ok(Manager { http: HttpClient::new(connector, Some(address.clone())), base, address })
         };
         let all = addresses.iter().map(manager).collect::<Result<_, DockerError>>()?;
-        Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new() })
+        Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarm: Mutex::default() })
     }
 
     /// Returns the index of the manager in use.
@@ -141,6 +143,7 @@ impl Managers {
         if *expected == swarm {
             return Ok(());
         }
+        *self.refused_swarm.lock().unwrap_or_else(PoisonError::into_inner) = Some(swarm.clone());
         Err(DockerError::Endpoint {
             why: format!("{} belongs to another swarm than this cluster: {swarm}, not {expected}", manager.address),
             hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"

@@ -130,6 +130,11 @@ impl Docker {
         }
     }
 
+    /// Takes the id of the other swarm that [`Docker::ping`] has refused since the last call.
+    pub(crate) fn take_refused_swarm(&self) -> Option<String> {
+        self.managers().refused_swarm.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+    }
+
     /// Reads the engine's info.
     ///
     /// # Errors
