@@ -22,7 +22,7 @@ from benchmark.swarms import Engine, Proxy, simulated, world
 
 SIZES = [10, 100, 1000, 5000]
 KEYS = 200
-SETTLE = "5"  # seconds that Docker's command line watches an updated service
+SETTLE = "2"  # seconds that both programs watch an updated service: Docker's command line does so for the monitor period
 
 
 def first_screen(path):
@@ -370,7 +370,7 @@ def measure_commands(name, path, refs):
         for side, stack in stacks.items():
             for one in services[side]:
                 docker("service", "create", "-q", "--name", one, "--label", f"com.docker.stack.namespace={stack}",
-                       "--update-monitor", "2s", "--rollback-monitor", "2s", "--no-resolve-image", refs[0])
+                       "--update-monitor", f"{SETTLE}s", "--rollback-monitor", f"{SETTLE}s", "--no-resolve-image", refs[0])
         by_turns({side: lambda side=side: update(side) for side in stacks}, turns=2)
         rows = [compare("Update of two services", updated["pinnace"], updated["docker"], "docker service update"),
                 compare("Rollback of two services", rolled["pinnace"], rolled["docker"], "docker service rollback")]
