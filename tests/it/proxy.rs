@@ -1,9 +1,10 @@
 //! A proxy between the program and the engine that sees all requests and answers and can inject failures.
 //!
 //! A hook decides before a request is sent to the engine and before an answer is sent back: it lets it pass, cuts the
-//! connection, or kills (SIGKILL) or stops (SIGSTOP) the program. Two kinds of writes are recorded but not counted:
-//! heartbeats, which are slot writes that change only the beat, because their number depends on the duration of a run,
-//! and the removal of old journal objects, because it depends on the other changes of the swarm.
+//! connection, or kills (SIGKILL) or stops (SIGSTOP) the program. Three kinds of writes are recorded but not counted:
+//! heartbeats, which are slot writes that change only the beat, because their number depends on the duration of a run;
+//! the removal of old journal objects, because it depends on the other changes of the swarm; and the unchanged spec that continues
+//! a paused rollout, because a busy engine breaks off the start of a task now and then, and pauses.
 
 use std::collections::HashMap;
 use std::io::{self, BufRead, BufReader, Write as _};
@@ -42,7 +43,7 @@ pub enum When {
 /// A request with its answer.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Number among the writes, from 1; `None` for reads, heartbeats and removals.
+    /// Number among the writes, from 1; `None` for reads and the writes that are not counted.
     pub nth: Option<usize>,
     /// The HTTP method.
     pub method: String,
@@ -214,7 +215,7 @@ impl Proxy {
         self.shared.calls.lock().unwrap().clone()
     }
 
-    /// Returns the writes without heartbeats and removals.
+    /// Returns the writes that are counted.
     pub fn writes(&self) -> Vec<Call> {
         self.calls().into_iter().filter(|call| call.nth.is_some()).collect()
     }
@@ -295,6 +296,11 @@ impl Shared {
         if let Some(service) = call.service() {
             let (status, body) = Engine::new(&self.upstream).ask("GET", &format!("/services/{service}"), "");
             call.was = (status == 200).then(|| raw_spec(&body));
+            let service: Value = serde_json::from_str(&body).unwrap_or_default();
+            let is_paused = service["UpdateStatus"]["State"].as_str().is_some_and(|state| state.ends_with("paused"));
+            if is_paused && call.was.as_ref() == Some(&call.body) {
+                return call;
+            }
         }
         call.nth = self.count.lock().unwrap().number(&call);
         call

@@ -4,6 +4,7 @@ pub mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::{Value, json};
@@ -12,6 +13,9 @@ use crate::lab::{Group, Image, Lab, Program, limit, wait_for};
 use crate::proxy::{Act, Call, Proxy, When};
 use crate::terminal::Terminal;
 use rows::{ROWS, Row, lay};
+
+/// The number of rows that run at the same time. With all of them, the engines lag for the tests beside this one.
+const ROWS_AT_ONCE: usize = 6;
 
 /// Returns the task ids of the only service.
 fn ids(group: &Group) -> BTreeSet<String> {
@@ -85,10 +89,11 @@ fn every_row() {
         image
     };
     let images: Vec<Image> = ROWS.iter().enumerate().map(image).collect();
+    let rows = Mutex::new(ROWS.iter().zip(&images));
+    let next = || rows.lock().unwrap().next();
     std::thread::scope(|scope| {
-        for (row, new) in ROWS.iter().zip(&images) {
-            let (lab, old) = (&lab, &old);
-            scope.spawn(move || hold(lab, row, old, new));
+        for _ in 0..ROWS_AT_ONCE {
+            scope.spawn(|| std::iter::from_fn(next).for_each(|(row, new)| hold(&lab, row, &old, new)));
         }
     });
 }
