@@ -158,7 +158,7 @@ fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
     terminal.choose("apply");
     wait_for("the first update", 30, || (lab.engine(2).image(&group.services[0]) == new.pinned()).then_some(()));
     terminal.hang_up();
-    terminal.end(Duration::from_secs(90));
+    assert_eq!(terminal.end(Duration::from_secs(90)), 0);
     terminal.assert_given_back();
     assert_eq!(group.slots(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
     // The claim was given up: another operator need not wait for it to expire.

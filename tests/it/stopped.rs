@@ -74,7 +74,7 @@ fn every_signal_that_ends_it_gives_the_terminal_back() {
         let (mut terminal, _folder) = demo_in((80, 24), &[]);
         terminal.wait("the first screen", SOON, is_shown);
         send(&terminal, signal);
-        terminal.end(SOON);
+        assert_eq!(terminal.end(SOON), 0, "{signal:?}");
         terminal.assert_given_back();
     }
 }
