@@ -334,3 +334,20 @@ async fn an_address_that_leads_to_another_swarm_later_is_refused() {
     desk.wait("the refusal", 60, |text| text.contains("belongs to another swarm")).await;
     assert!(desk.services().len() == shown && !desk.text().contains("removed"), "{}", desk.text());
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
+    let swarm = Swarm::start();
+    swarm.deploy("shop_a", "app:nosuch");
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the failure", 60, |text| text.contains("No such image")).await;
+    swarm.fault(Fault::QuorumLost);
+    desk.wait("the end of the answers", 90, |text| text.contains("data is")).await;
+    desk.press("R");
+    desk.idle(30).await;
+    assert!(desk.text().contains("cluster sim does not answer; the plan waits for it"), "{}", desk.text());
+    desk.press("a");
+    assert!(desk.text().contains("apply: cluster sim does not answer"), "{}", desk.text());
+    swarm.fault(Fault::QuorumBack);
+    desk.wait("the plan", 60, |text| text.contains("plan is up to date") && !text.contains("waits for it")).await;
+}

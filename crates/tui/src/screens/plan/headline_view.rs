@@ -146,7 +146,11 @@ impl PlanView<'_> {
     fn headline(&self) -> Line<'static> {
         let mut pen = self.pen();
         pen.gap(1);
-        if let Freshness::Stale(_) = self.screen.fresh {
+        let cluster = &self.state.clusters[self.screen.cluster];
+        if let ConnectionState::Lost { .. } = cluster.world.link {
+            let name = clean(cluster.title());
+            pen.put(StyleRole::Waiting, &format!("cluster {name} does not answer; the plan waits for it"));
+        } else if let Freshness::Stale(_) = self.screen.fresh {
             pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
         } else {
             self.summary(&mut pen);

@@ -28,14 +28,15 @@ pub(super) fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
     if state.config.settings.read_only || cluster.guard == WriteProtection::ReadOnly {
         return Some("this cluster is read-only here".to_owned());
     }
+    // First: whatever else stands in the way cannot be mended without the cluster.
+    if !matches!(cluster.world.link, pinnace_core::world::ConnectionState::Live) {
+        return Some(format!("cluster {} does not answer", clean(cluster.title())));
+    }
     match &screen.fresh {
         Freshness::Incomplete => return Some("the plan is still incomplete".to_owned()),
         Freshness::Checking => return Some("something changed, and the plan is being checked".to_owned()),
         Freshness::Stale(moved) => return Some(format!("stale: {moved}; plan again first")),
         Freshness::UpToDate => {}
-    }
-    if !matches!(cluster.world.link, pinnace_core::world::ConnectionState::Live) {
-        return Some(format!("cluster {} does not answer", clean(cluster.title())));
     }
     if let Some(obstacle) = cluster.world.degradation().and_then(|limit| limit.obstacle(state.offset)) {
         return Some(clean(&obstacle));
