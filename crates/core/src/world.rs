@@ -96,12 +96,8 @@ impl World {
         }
         let mut groups = BTreeSet::new();
         let touched = match seen {
-            Observation::Link(link) => {
-                self.link = link;
-                return BTreeSet::new();
-            }
-            Observation::Calls(health) => {
-                self.calls = health;
+            Observation::Link(_) | Observation::Calls(_) | Observation::Engine(_) | Observation::RefusedSwarm(_) => {
+                self.apply_connection(seen);
                 return BTreeSet::new();
             }
             Observation::Refreshed => {
@@ -111,14 +107,6 @@ impl World {
             Observation::Events(fresh) => return self.add_events(fresh),
             Observation::Unwatched(times) => return self.set_unwatched(times),
             Observation::Network { id, name } => return self.name_network(id, name),
-            Observation::Engine(engine) => {
-                self.engine = engine;
-                return BTreeSet::new();
-            }
-            Observation::RefusedSwarm(id) => {
-                self.refused_swarm = Some(id);
-                return BTreeSet::new();
-            }
             seen @ Observation::Nodes(_) if self.knows(&seen) => return BTreeSet::new(),
             Observation::Nodes(nodes) => {
                 self.note_node_edits(&nodes, now);
@@ -152,6 +140,16 @@ impl World {
         };
         groups.append(&mut self.judge_all(&touched, now));
         groups
+    }
+
+    fn apply_connection(&mut self, seen: Observation) {
+        match seen {
+            Observation::Link(link) => self.link = link,
+            Observation::Calls(health) => self.calls = health,
+            Observation::Engine(engine) => self.engine = engine,
+            Observation::RefusedSwarm(id) => self.refused_swarm = Some(id),
+            _ => {}
+        }
     }
 
     fn apply_journal(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {

@@ -29,8 +29,8 @@ struct TrackedService {
     /// Set when fewer tasks run than should: the tasks come and go between two lists, and a restart delay hides
     /// them from both.
     short: bool,
-    /// Set while the engine replaces its tasks: only the start and the end of a rollout are events.
-    is_rolling: bool,
+    /// The state of its last rollout: only the start and the end of one are events.
+    rollout: Option<UpdateState>,
     desired: u64,
     tasks: u64,
     /// A hash of the tasks that should run, with their states and errors.
@@ -108,7 +108,7 @@ impl TaskPollSelector {
             old.changed = service.updated;
             old.trouble = trouble;
             old.short = is_short(service, &self.open_nodes) || is_open_job(service);
-            old.is_rolling = service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
+            old.rollout = service.update.as_ref().map(|update| update.state.clone());
             old.desired = service.desired.unwrap_or(0);
             old.tasks = service.running.or(service.desired).unwrap_or(1);
         }
@@ -207,7 +207,8 @@ impl TaskPollSelector {
         if of.is_some() {
             // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
             let moves = |(id, noted): &(&String, &TrackedService)| {
-                noted.short || noted.is_stopping || (noted.is_rolling && self.in_view.contains(*id))
+                let is_rolling = noted.rollout.as_ref().is_some_and(UpdateState::is_in_progress);
+                noted.short || noted.is_stopping || (is_rolling && self.in_view.contains(*id))
             };
             wanted.extend(self.services.iter().filter(moves).map(|(id, _)| id.clone()));
             wanted.shared_sort();
