@@ -18,8 +18,10 @@ const MOST_TASKS: u64 = 2000;
 const MOST_SLOTS: u64 = MOST_TASKS / 5;
 /// The most services in a slice, because all of them are in the request's URL.
 const MOST_SERVICES: usize = 400;
-/// The most histories that each list of tasks leads to, of services that are still short of tasks and not in view.
-const MOST_SHORT: usize = 100;
+/// The most services in a turn: their histories are read again after each list of tasks, because their tasks come and go.
+const TURN_SERVICES: usize = 100;
+/// The number of slots from which no further service joins a turn.
+const TURN_SLOTS: u64 = 1000;
 
 #[derive(Debug, Default)]
 struct TrackedService {
@@ -54,8 +56,8 @@ pub(super) struct TaskPollSelector {
     pub(super) known: KnownServices,
     in_view: BTreeSet<String>,
     cursor: usize,
-    /// The last service short of tasks whose turn it was.
-    last_short: String,
+    /// The last service whose turn it was, of those in view and of the others.
+    last_turns: [String; 2],
     /// The tasks that could not be read in each slice of the services, by its first and last id.
     unreadable: BTreeMap<(String, String), usize>,
 }
@@ -157,8 +159,8 @@ impl TaskPollSelector {
     /// Such services have fewer tasks than desired, according to the list of services or to this one; or are in
     /// trouble or in view, and their tasks changed; or have a task that does not run or is on a node in
     /// trouble; or have a task younger than the service's last change, which means that another task ended
-    /// without a change. If many are short of tasks, those out of view take turns: an outage must not cost the
-    /// managers more the larger it is.
+    /// without a change. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
+    /// cost the managers more the larger it is.
     pub(super) fn running(&mut self, of: Option<&[String]>, tasks: &[Task]) -> Vec<String> {
         let mut by_service: BTreeMap<&str, Vec<&Task>> = BTreeMap::new();
         if let Some(of) = of {
@@ -187,9 +189,7 @@ impl TaskPollSelector {
             // A task may have ended since the services were listed, and its successor waits for a restart
             // delay.
             let fewer = (tasks.len() as u64) < noted.desired;
-            if noted.short
-                || noted.is_stopping
-                || unread.is_some()
+            if unread.is_some()
                 || ((looks_ill || fewer) && noted.looks != Some(now))
                 || (matters && noted.looks.is_some_and(|looks| looks != now))
             {
@@ -204,30 +204,17 @@ impl TaskPollSelector {
                 noted.newest = unread.or_else(|| noted.newest.take());
             }
         }
-        if of.is_some() {
-            // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
-            let moves = |(id, noted): &(&String, &TrackedService)| {
-                let is_rolling = noted.rollout.as_ref().is_some_and(UpdateState::is_in_progress);
-                noted.short || noted.is_stopping || (is_rolling && self.in_view.contains(*id))
-            };
-            wanted.extend(self.services.iter().filter(moves).map(|(id, _)| id.clone()));
-            wanted.shared_sort();
-            wanted.dedup();
+        // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
+        let moves = |id: &String, noted: &TrackedService| {
+            let is_rolling = noted.rollout.as_ref().is_some_and(UpdateState::is_in_progress);
+            noted.short || noted.is_stopping || (is_rolling && of.is_some() && self.in_view.contains(id))
+        };
+        wanted.retain(|id| self.services.get(id).is_some_and(|noted| !moves(id, noted)));
+        for (is_in_view, last) in [true, false].into_iter().zip(&mut self.last_turns) {
+            let waiting = self.services.iter();
+            let waiting = waiting.filter(|(id, noted)| moves(id, noted) && self.in_view.contains(*id) == is_in_view);
+            wanted.extend(take_turn(waiting.collect(), last));
         }
-        self.take_turns(wanted)
-    }
-
-    /// Returns these services without those short of tasks whose turn it is not. They are sorted by id.
-    fn take_turns(&mut self, wanted: Vec<String>) -> Vec<String> {
-        let waits = |id: &String| !self.in_view.contains(id) && self.services.get(id).is_some_and(|noted| noted.short);
-        let (mut short, mut wanted): (Vec<_>, Vec<_>) = wanted.into_iter().partition(waits);
-        if short.len() > MOST_SHORT {
-            let next = short.partition_point(|id| *id <= self.last_short);
-            short.rotate_left(next);
-            short.truncate(MOST_SHORT);
-            self.last_short = short.last().cloned().unwrap_or_default();
-        }
-        wanted.extend(short);
         wanted
     }
 
@@ -281,6 +268,22 @@ impl TaskPollSelector {
         self.cursor = start + ids.len();
         Some(ids)
     }
+}
+
+/// Returns the services whose turn it is, of these, which are sorted by id. `last` is the last one whose turn it was.
+fn take_turn(mut waiting: Vec<(&String, &TrackedService)>, last: &mut String) -> Vec<String> {
+    let next = waiting.partition_point(|(id, _)| **id <= *last);
+    waiting.rotate_left(next);
+    let (mut turn, mut slots) = (Vec::new(), 0_u64);
+    for (id, noted) in waiting.into_iter().take(TURN_SERVICES) {
+        if slots >= TURN_SLOTS {
+            break;
+        }
+        slots = slots.saturating_add(noted.desired);
+        last.clone_from(id);
+        turn.push(id.clone());
+    }
+    turn
 }
 
 fn look(tasks: &[&Task]) -> u64 {

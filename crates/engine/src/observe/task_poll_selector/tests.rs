@@ -58,13 +58,32 @@ fn in_an_outage_services_out_of_view_take_turns() {
     let mut read = BTreeMap::<String, usize>::new();
     for _ in 0..5 {
         let wanted = notes.running(None, &[]);
-        assert_eq!(wanted.len(), 1 + MOST_SHORT);
+        assert_eq!(wanted.len(), 1 + TURN_SERVICES);
         for id in wanted {
             *read.entry(id).or_default() += 1;
         }
     }
     assert_eq!(read.remove("s007-id"), Some(5));
     assert!(read.len() == 249 && read.values().all(|times| (2..=3).contains(times)), "{read:?}");
+}
+
+#[test]
+fn large_services_take_turns_by_their_slots() {
+    let mut notes = TaskPollSelector::default();
+    let short =
+        |nth| Service { running: Some(99), desired: Some(100), ..sample::service(&format!("s{nth:03}"), "i:1") };
+    let ids = notes.services(&(0..100).map(short).collect::<Vec<_>>());
+    notes.view(&ids[..40].iter().cloned().collect());
+    let mut read = BTreeMap::<String, usize>::new();
+    for _ in 0..6 {
+        let slice = notes.slice();
+        let wanted = notes.running(slice.as_deref(), &[]);
+        assert_eq!(wanted.len(), 20);
+        for id in wanted {
+            *read.entry(id).or_default() += 1;
+        }
+    }
+    assert_eq!(read.len(), 100, "{read:?}");
 }
 
 #[test]
@@ -163,7 +182,7 @@ fn trouble_does_not_wait_for_its_slice() {
     notes.view(&["healthy-id", "updating-id", "rolled-back-id"].map(str::to_owned).into());
     let task = sample::task("t1", &listed, "a", TaskState::Running, 3600);
     notes.history("stopping-id", &[Task { desired: TaskState::Shutdown, ..task.clone() }]);
-    assert_eq!(notes.running(Some(&[listed.id]), &[task]), ["stopping-id", "updating-id", "short-id"]);
+    assert_eq!(notes.running(Some(&[listed.id]), &[task]), ["updating-id", "short-id", "stopping-id"]);
 }
 
 #[test]
