@@ -49,8 +49,8 @@ pub struct World {
     calls: CallHealth,
     /// Facts about the connected engine.
     pub engine: EngineInfo,
-    /// The id of another swarm that an address of the cluster was last found to lead to.
-    pub refused_swarm: Option<String>,
+    /// The ids of other swarms that addresses of the cluster were found to lead to.
+    pub refused_swarms: BTreeSet<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
     /// Nodes by id.
@@ -147,7 +147,7 @@ impl World {
             Observation::Link(link) => self.link = link,
             Observation::Calls(health) => self.calls = health,
             Observation::Engine(engine) => self.engine = engine,
-            Observation::RefusedSwarm(id) => self.refused_swarm = Some(id),
+            Observation::RefusedSwarm(id) => drop(self.refused_swarms.insert(id)),
             _ => {}
         }
     }

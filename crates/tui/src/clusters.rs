@@ -64,17 +64,23 @@ impl Clusters {
     /// The configuration can name the swarm of a cluster that does not answer. If that id is outdated, the cluster is refused,
     /// and its guard holds for the swarm that its address leads to.
     pub(crate) fn share_guards(&mut self, id: ClusterId, settings: &Settings) {
-        let swarms = [Some(self[id].world.engine.swarm.clone()), self[id].world.refused_swarm.clone()];
-        for swarm in swarms.into_iter().flatten().filter(|swarm| !swarm.is_empty()) {
+        let world = &self[id].world;
+        let swarms: Vec<String> = world.refused_swarms.iter().chain([&world.engine.swarm]).cloned().collect();
+        for swarm in swarms.into_iter().filter(|swarm| !swarm.is_empty()) {
             let tables: Vec<_> =
                 settings.clusters.iter().filter(|table| table.swarm.as_ref() == Some(&swarm)).collect();
             let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
             let configured = WriteProtection::of(settings, &tables, &names);
-            let leads_to = |one: &&ClusterState| {
-                one.world.engine.swarm == swarm || one.world.refused_swarm.as_ref() == Some(&swarm)
+            let guard_for = |one: &ClusterState| match &one.world {
+                world if world.engine.swarm == swarm => Some(one.guard),
+                // What it shares with the entries of its own swarm says nothing about another one.
+                world => world.refused_swarms.contains(&swarm).then_some(one.own_guard.unwrap_or(one.guard)),
             };
-            let guard = self.0.iter().filter(leads_to).map(|one| one.guard).fold(configured, Ord::max);
-            self.0.iter_mut().filter(|one| one.world.engine.swarm == swarm).for_each(|one| one.guard = guard);
+            let guard = self.0.iter().filter_map(guard_for).fold(configured, Ord::max);
+            for one in self.0.iter_mut().filter(|one| one.world.engine.swarm == swarm) {
+                one.own_guard.get_or_insert(one.guard);
+                one.guard = guard;
+            }
         }
     }
 
@@ -131,6 +137,8 @@ impl State {
 mod tests {
     use super::*;
     use crate::config::EndpointSetting;
+    use pinnace_core::time::Time;
+    use pinnace_core::world::Observation;
 
     #[test]
     fn the_guard_of_a_cluster_that_does_not_answer_holds_for_its_swarm() {
@@ -147,5 +155,27 @@ mod tests {
         all.share_guards(ClusterId(0), &settings);
         all.share_guards(ClusterId(1), &settings);
         assert_eq!([all.0[0].guard, all.0[1].guard], [WriteProtection::ReadOnly, WriteProtection::None]);
+    }
+
+    #[test]
+    fn only_its_own_guard_holds_for_the_swarms_that_a_cluster_was_refused_in() {
+        let cluster = |swarm: &str, refused: &[&str], guard| {
+            let mut one = ClusterState { guard, ..ClusterState::new(swarm, "") };
+            one.world.engine.swarm = swarm.to_owned();
+            for id in refused {
+                one.world.apply(Observation::RefusedSwarm((*id).to_owned()), Time(0));
+            }
+            one
+        };
+        let (open, closed) = (WriteProtection::None, WriteProtection::ReadOnly);
+        let mut all = Clusters(vec![
+            cluster("a", &["b", "c"], closed),
+            cluster("a", &["d"], open),
+            cluster("b", &[], open),
+            cluster("c", &[], open),
+            cluster("d", &[], open),
+        ]);
+        all.ids().for_each(|id| all.share_guards(id, &Settings::default()));
+        assert_eq!(all.0.iter().map(|one| one.guard).collect::<Vec<_>>(), [closed, closed, closed, closed, open]);
     }
 }

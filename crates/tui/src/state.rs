@@ -227,6 +227,8 @@ pub struct ClusterState {
     pub facts: Facts,
     /// The protection against changes.
     pub guard: WriteProtection,
+    /// The protection before that of other entries of its swarm was added; `None` until then.
+    pub own_guard: Option<WriteProtection>,
     /// True if the changes are journaled on this machine, and not in the swarm.
     pub has_local_journal: bool,
     /// The registries that did not answer, by host.
@@ -277,6 +279,7 @@ impl ClusterState {
             world: World::default(),
             facts: Facts::default(),
             guard: WriteProtection::None,
+            own_guard: None,
             has_local_journal: false,
             unreachable: BTreeMap::new(),
             answered: BTreeSet::new(),

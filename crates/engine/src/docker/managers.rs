@@ -1,5 +1,6 @@
 //! The managers of one cluster: the one in use, and the choice of the next one when it does not answer.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -31,8 +32,8 @@ pub(super) struct Managers {
     current: AtomicUsize,
     /// The id of their swarm, once it is known.
     pub(super) swarm: OnceLock<String>,
-    /// The id of the other swarm that one of them was last found in.
-    pub(super) refused_swarm: Mutex<Option<String>>,
+    /// The ids of the other swarms that some of them were found in.
+    pub(super) refused_swarms: Mutex<BTreeSet<String>>,
 }
 
 impl Managers {
@@ -44,7 +45,7 @@ impl Managers {
             Ok(Manager { http: HttpClient::new(connector, Some(address.clone())), base, address })
         };
         let all = addresses.iter().map(manager).collect::<Result<_, DockerError>>()?;
-        Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarm: Mutex::default() })
+        Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarms: Mutex::default() })
     }
 
     /// Returns the index of the manager in use.
@@ -143,7 +144,7 @@ impl Managers {
         if *expected == swarm {
             return Ok(());
         }
-        *self.refused_swarm.lock().unwrap_or_else(PoisonError::into_inner) = Some(swarm.clone());
+        self.refused_swarms.lock().unwrap_or_else(PoisonError::into_inner).insert(swarm.clone());
         Err(DockerError::Endpoint {
             why: format!("{} belongs to another swarm than this cluster: {swarm}, not {expected}", manager.address),
             hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"

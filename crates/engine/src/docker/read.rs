@@ -130,9 +130,9 @@ impl Docker {
         }
     }
 
-    /// Takes the id of the other swarm that [`Docker::ping`] has refused since the last call.
-    pub(crate) fn take_refused_swarm(&self) -> Option<String> {
-        self.managers().refused_swarm.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+    /// Takes the ids of the other swarms that [`Docker::ping`] has refused since the last call.
+    pub(crate) fn take_refused_swarms(&self) -> std::collections::BTreeSet<String> {
+        std::mem::take(&mut self.managers().refused_swarms.lock().unwrap_or_else(std::sync::PoisonError::into_inner))
     }
 
     /// Reads the engine's info.

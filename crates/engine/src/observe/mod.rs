@@ -92,7 +92,7 @@ pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAt
                     None => (fault.why(), hint(&cluster.docker, &fault).await),
                 };
                 tracing::warn!("no connection to {}: {why}; hint: {hint}", cluster.docker.address());
-                cluster.docker.take_refused_swarm().map(Observation::RefusedSwarm).into_iter().for_each(&out);
+                cluster.docker.take_refused_swarms().into_iter().map(Observation::RefusedSwarm).for_each(&out);
                 out(Observation::Link(ConnectionState::Lost { why, hint }));
                 cluster.docker.forget_failed_write();
             }
