@@ -80,7 +80,7 @@ fn round(lab: &Lab, group: &Group, at: usize, images: &[Image; 2]) -> (Option<Du
     let slots = group.slots();
     assert_eq!(slots.len(), at + 1, "{slots:?}");
     assert!(slots.iter().all(|(state, _, post)| state == "done" && post.is_empty()), "{slots:?}");
-    let posts = |proxy: &Proxy| proxy.writes().iter().filter(|call| call.what().starts_with("update")).count();
+    let posts = |proxy: &Proxy| proxy.calls().iter().filter(|call| call.service().is_some()).count();
     assert_eq!(posts(&proxies[1 - winner]), 0, "who has not got it posts nothing");
     (gate.gap(), winner)
 }

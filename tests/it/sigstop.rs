@@ -109,12 +109,12 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
         arrives(lab, &write);
     }
     let settled = (group.specs(), group.slots());
-    let sent = proxy.writes().len();
+    let sent = proxy.calls().len();
     if case.strike == Act::Stop {
         proxy.go_on();
     }
     let context = format!("{case:?} ({}), {:?}", write.what(), running.end().code);
-    let posted: Vec<String> = proxy.writes().split_off(sent).iter().map(Call::what).collect();
+    let posted: Vec<String> = proxy.calls()[sent..].iter().filter(|call| call.is_write()).map(Call::what).collect();
     let end = group.slots();
     if open {
         assert_eq!((group.specs(), end.clone()), settled, "{context}: it changed something: {posted:?}");
