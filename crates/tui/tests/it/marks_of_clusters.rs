@@ -142,12 +142,16 @@ fn a_failure_or_a_silent_cluster_keeps_the_next_ones_as_they_are() {
     lose(&mut state, "edge");
     assert_eq!(applied(&carried_out(&mut state, first, ChangeState::Done)), None);
     assert_eq!(said(&state), "not applied to shop in edge, shop in lab: cluster edge does not answer");
+    press(&mut state, "down");
+    let text = lines_of(&state).join("\n");
+    assert!(text.contains("Not applied to shop in edge, shop in lab: cluster edge does not answer."), "{text}");
 }
 
 #[test]
 fn a_cluster_that_does_not_answer_is_named_before_anything_is_applied() {
     let mut state = planned(120, 40);
     lose(&mut state, "lab");
+    assert_eq!(lines_of(&state)[2].trim(), "cluster lab does not answer; nothing can be applied now");
     assert_eq!(applied(&press(&mut state, "w a")), None);
     assert_eq!(said(&state), "apply: shop in lab: cluster lab does not answer");
 }

@@ -38,6 +38,8 @@ pub struct LocalChange {
     pub keeps_draft: bool,
     /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
     pub troubled_before: Option<BTreeSet<String>>,
+    /// The groups that were to follow this change and did not, with the reason.
+    pub not_applied: Option<String>,
 }
 
 /// The stage of a change in this console.
@@ -163,7 +165,16 @@ pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeId) -> Option<&'a LocalCh
 impl LocalChange {
     /// Creates a change that was requested just now.
     pub(crate) fn new(plan: Box<Plan>, stage: ChangeStage, progress: Progress, now: Time) -> Self {
-        Self { plan, since: now, stage, progress, reached: 0, keeps_draft: false, troubled_before: None }
+        Self {
+            plan,
+            since: now,
+            stage,
+            progress,
+            reached: 0,
+            keeps_draft: false,
+            troubled_before: None,
+            not_applied: None,
+        }
     }
 
     /// Applies an event of the change.

@@ -56,14 +56,16 @@ impl GroupQueue {
         self.waiting.iter().map(|plan| state.name_of(plan.cluster, plan.goal.group())).collect::<Vec<_>>().join(", ")
     }
 
+    fn is_current(&self, change: &LocalChange) -> bool {
+        change.plan.group == self.current.0 && change.plan.id == self.current.1
+    }
+
     fn step(&mut self, state: &State) -> QueueStep {
         let Some(one) = state.clusters.get(self.cluster) else {
             return QueueStep::GiveUp("the cluster is gone".into());
         };
-        let is_current =
-            |change: &&LocalChange| change.plan.group == self.current.0 && change.plan.id == self.current.1;
         let name = state.name_of(self.cluster, &self.current.0);
-        let Some(change) = one.local_changes.iter().rev().find(is_current) else {
+        let Some(change) = one.local_changes.iter().rev().find(|change| self.is_current(change)) else {
             return QueueStep::GiveUp(format!("the change of {name} is not known any more"));
         };
         match (&change.stage, &change.progress.ended) {
@@ -163,6 +165,11 @@ pub(crate) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
                     None => queue.names(state),
                 };
                 state.say(Severity::Warning, format!("not applied to {names}: {why}"), hint);
+                // The next key removes that message, and the outcome of the last change must not stand for all.
+                let mut changes = state.clusters[queue.cluster].local_changes.iter_mut().rev();
+                if let Some(change) = changes.find(|change| queue.is_current(change)) {
+                    change.not_applied = Some(format!("{names}: {why}"));
+                }
             }
             QueueStep::Begin => {
                 let Some(next) = queue.waiting.pop_front() else { continue };

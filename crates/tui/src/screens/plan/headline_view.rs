@@ -19,11 +19,22 @@ use pinnace_core::world::ConnectionState;
 impl PlanView<'_> {
     /// Builds the two lines above the list.
     pub(super) fn heading(&self) -> [Line<'static>; 2] {
-        if self.screen.has_others() {
-            [self.groups_title(), self.groups_headline()]
-        } else {
-            [self.title(), self.headline()]
-        }
+        let has_others = self.screen.has_others();
+        let title = if has_others { self.groups_title() } else { self.title() };
+        let headline = self.silent_cluster();
+        [title, headline.unwrap_or_else(|| if has_others { self.groups_headline() } else { self.headline() })]
+    }
+
+    /// Builds the line that names a cluster of the plans that does not answer: no other obstacle matters then.
+    fn silent_cluster(&self) -> Option<Line<'static>> {
+        // Beside others that can be applied, a plan that is left out needs no cluster.
+        let has_work = !self.screen.each().all(PlanState::is_left_out);
+        let plans = self.screen.each().filter(|plan| !(has_work && plan.is_left_out()));
+        let mut clusters = plans.map(|plan| &self.state.clusters[plan.cluster]);
+        let name = clean(clusters.find(|one| matches!(one.world.link, ConnectionState::Lost { .. }))?.title());
+        let mut pen = self.pen();
+        pen.gap(1).put(StyleRole::Waiting, &format!("cluster {name} does not answer; nothing can be applied now"));
+        Some(pen.line())
     }
 
     /// Builds the title line of several plans: their number, and the staleness of the worst.
@@ -146,11 +157,7 @@ impl PlanView<'_> {
     fn headline(&self) -> Line<'static> {
         let mut pen = self.pen();
         pen.gap(1);
-        let cluster = &self.state.clusters[self.screen.cluster];
-        if let ConnectionState::Lost { .. } = cluster.world.link {
-            let name = clean(cluster.title());
-            pen.put(StyleRole::Waiting, &format!("cluster {name} does not answer; the plan waits for it"));
-        } else if let Freshness::Stale(_) = self.screen.fresh {
+        if let Freshness::Stale(_) = self.screen.fresh {
             pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
         } else {
             self.summary(&mut pen);

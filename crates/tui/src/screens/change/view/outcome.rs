@@ -7,6 +7,7 @@ use super::attention::NAMED;
 use crate::action::Action;
 use crate::availability::available;
 use crate::config::StyleRole;
+use crate::screens::change::state::find;
 use crate::screens::change::state::image_at;
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols as signs;
@@ -116,6 +117,10 @@ impl<'a> ChangeView<'a> {
             if state == ChangeState::RolledBackByUser { self.restored() } else { None }.unwrap_or_else(|| clean(text));
         if !text.is_empty() && state != ChangeState::Done && !(state == ChangeState::Partial && self.is_replaced()) {
             self.say(StyleRole::Text, &text, lines);
+        }
+        let local = find(&self.state.clusters[self.screen.cluster].local_changes, &self.screen.id);
+        if let Some(rest) = local.and_then(|local| local.not_applied.as_ref()) {
+            self.say(StyleRole::Warning, &format!("Not applied to {}.", clean(rest)), lines);
         }
         self.attention_after_end(lines);
         if state == ChangeState::Done {
