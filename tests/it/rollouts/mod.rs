@@ -168,7 +168,7 @@ fn back_by_verb(lab: &Lab, old: &Image) {
     let plan = lab.program(2).run(&["rollback", &group.name, "--dry-run", "--json"]).exit(0).json();
     assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 3 - tasks.len(), "stays": tasks.len() }), "{plan:#}");
     let said = lab.program(2).run(&["rollback", &group.name, "--settle", "2"]).exit(0);
-    assert!(said.out.contains(&format!("{} stay", tasks.len())), "{}", said.out);
+    assert!(said.out.contains(&format!("{} restarts, {} stay", 3 - tasks.len(), tasks.len())), "{}", said.out);
     is_back(lab, &group, &before, &tasks);
 }
 
