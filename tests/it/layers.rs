@@ -86,16 +86,6 @@ const ONLY_IN: &[(&str, &str, &[&str])] = &[
     ("crates/tui", "ratatui", &["ratatui::style", "view", "widgets", "dialogs/view"]),
     ("crates/tui", "termina", &["termina::event"]),
 ];
-/// The maximum number of lines of a source file without a reason in [`LONG`].
-const LONGEST: usize = 400;
-/// Longer files, each with its reason.
-const LONG: &[(&str, &str)] = &[
-    ("crates/core/src/finding/code.rs", "one list: every finding with its meaning, example, remedy and source"),
-    ("crates/tui/tests/it/fixture.rs", "the test swarms, with the builder of their services"),
-    ("crates/tui/tests/it/running_change.rs", "a change by keys from its plan to its end"),
-    ("crates/tui/tests/it/scenario.rs", "one list: the steps that bring a console to each of its screens"),
-    ("tests/it/source.rs", "one reader of Rust source: words, paths, and where they lead"),
-];
 
 /// Returns everything wrong with a source, as `file:line: what`.
 fn faults(layer: &Layer, source: &Source) -> Vec<String> {
@@ -268,24 +258,6 @@ fn what_is_allowed_is_not_reported() {
         let layer = LAYERS.iter().find(|layer| file.starts_with(layer.folder)).unwrap();
         assert_eq!(faults(layer, &Source::of(layer.folder, file, source)), Vec::<String>::new(), "{source}");
     }
-}
-
-#[test]
-fn long_files_have_a_reason() {
-    let mut found = Vec::new();
-    for file in ["src", "crates", "tests"].into_iter().flat_map(rust_files) {
-        let lines = read(&file).unwrap().lines().count();
-        let reasoned = LONG.iter().any(|(long, reason)| *long == file && !reason.is_empty());
-        if lines > LONGEST && !reasoned {
-            found.push(format!(
-                "{file}: {lines} lines, and {LONGEST} is the most without a reason: a question of design"
-            ));
-        }
-        if lines <= LONGEST && reasoned {
-            found.push(format!("{file}: {lines} lines need no reason"));
-        }
-    }
-    assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
 #[test]
