@@ -5,6 +5,8 @@ mod clock_jumps;
 #[cfg(test)]
 mod colors;
 #[cfg(test)]
+mod compatibility;
+#[cfg(test)]
 mod completion;
 #[cfg(test)]
 mod concurrency;

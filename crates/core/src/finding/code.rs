@@ -239,6 +239,11 @@ codes! {
         "mgr-3 (ready, pause) accepts no new tasks: the old task would stop and the new one stay pending";
         "Make the node available first: `docker node update --availability active NODE`.";
         "observed on Docker Engine 20.10";
+    SecretMissing = "secret-missing", "error":
+        "The service's spec names a secret or a config that was removed. The engine refuses every update of this spec.";
+        "its spec names the secret db-password-1, which was removed";
+        "Replace the reference with `docker service update --secret-rm` and `--secret-add`, or `--config-rm` and `--config-add`.";
+        "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
     RolloutActive = "rollout-active", "warning; info for a rollback; error for another number of replicas":
         "The service's rollout is running or paused; any edit resumes it.";
         "its rollout is paused; applying this plan resumes it with the new image";
@@ -284,6 +289,11 @@ codes! {
         "its pin is cleared: falls back to pgedge-postgres:17.9-spock5.0.6-standard-2, the manifest image for 17.9_5 (built in)";
         "Press `R` to roll back instead, or pin another image.";
         "pgEdge control-plane: a database without an image of its own uses the manifest's";
+    PinsCleared = "pins-cleared", "warning":
+        "The plan clears pins in force that the command did not name.";
+        "the plan clears 2 pins that the command does not name: image, node.n1";
+        "Add them to the pins to keep them, or acknowledge it.";
+        "pinnace's pins: a pin file replaces all pins of its group";
     Drifted = "drifted", "info":
         "The service does not run the image of its pin in force: another client, or the engine, changed it.";
         "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another client, maybe the pgEdge control plane";

@@ -1,0 +1,1 @@
+//! Plans for databases: shared data directories, members and roles.

@@ -1,0 +1,1 @@
+//! Guards that must hold when the configuration is wrong.

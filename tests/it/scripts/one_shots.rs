@@ -1,0 +1,1 @@
+//! One-shot services and update delays.

@@ -1,0 +1,1 @@
+//! Rollbacks of a service whose failure came with an edit of more than its image.

@@ -1,0 +1,1 @@
+//! Services that are down or stuck, and the causes that `status` and `why` give.

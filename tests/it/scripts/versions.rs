@@ -1,0 +1,1 @@
+//! Version rules of products, and specs that the engine refuses.

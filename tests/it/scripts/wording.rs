@@ -1,0 +1,1 @@
+//! The names and counts that plans, history and nodes report.
