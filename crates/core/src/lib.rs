@@ -21,6 +21,7 @@ pub mod node_report;
 pub mod pins;
 pub mod placement_diagnosis;
 pub mod plan;
+pub mod product;
 pub mod redacted;
 pub mod registry;
 #[cfg(any(test, feature = "test-support"))]

@@ -1,0 +1,93 @@
+//! Products that keep data: how an image or a mount is recognized as one, and what a new version does to the data.
+//!
+//! All of it is inferred from names, so whatever rests on it is a guess.
+
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::ops::RangeInclusive;
+
+use crate::image::ImageRef;
+use table::{PRODUCTS, TOOLS};
+
+/// A program that keeps data between its versions.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Product {
+    /// The name for people: `PostgreSQL`.
+    pub name: &'static str,
+    /// Set if only one server at a time may use a data directory.
+    pub is_database: bool,
+    /// The words by which the last part of a repository's name is recognized; one with a `/` is the end of a whole path.
+    names: &'static [&'static str],
+    /// The folders in which its images keep the data. A folder that any program may use, such as `/data`, is left out.
+    data_directories: &'static [&'static str],
+    /// The variables of its images that hold its version, the most reliable first.
+    version_variables: &'static [&'static str],
+    /// The letters before its version in the tag of an image that bundles it: `pg` in `2.17.2-pg16`.
+    version_marker: Option<&'static str>,
+    /// The range of the first number of its versions. A number outside is a date, a build or another program's version.
+    majors: RangeInclusive<u64>,
+    /// The change of version that changes the data; `None` if none is known to need care.
+    pub(crate) data_step: Option<DataStep>,
+    /// Set if its indexes depend on how the C library sorts text.
+    pub(crate) sorts_by_c_library: bool,
+}
+
+/// The change of version that changes a product's data.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct DataStep {
+    /// The first major version whose second number leaves the data alone: 10 for PostgreSQL, where 9.5 and 9.6 differ, and
+    /// 16.4 and 16.10 do not.
+    minor_is_safe_from: u64,
+    pub upgrade: Upgrade,
+    /// The product's own instructions, as the beginning of a hint.
+    pub advice: &'static str,
+}
+
+/// The way in which data gets to a newer release series.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Upgrade {
+    /// The newer server does not start on the old data.
+    Migration,
+    /// The newer server converts the data of any older one.
+    InPlace,
+    /// The newer server converts the data of the major version before it.
+    InPlaceByMajor,
+    /// The newer server converts the data, unless one of these series is skipped.
+    InPlaceThrough(&'static [&'static str]),
+}
+
+impl Product {
+    /// Returns the product whose server a repository holds, by its name. Tools for a product are none.
+    pub fn of_image(image: &ImageRef) -> Option<&'static Self> {
+        let words: Vec<&str> =
+            name_words(image).map(|word| word.trim_end_matches(|c: char| c.is_ascii_digit())).collect();
+        if words.iter().any(|word| TOOLS.contains(word)) {
+            return None;
+        }
+        let is_named = |name: &&str| {
+            if name.contains('/') {
+                return format!("/{}", image.path).ends_with(&format!("/{name}"));
+            }
+            // `mypostgres` is a server; a short name ends too many other words, such as `phpredis`.
+            words.iter().any(|word| word == name || (name.len() > 5 && word.ends_with(name)))
+        };
+        PRODUCTS.iter().find(|product| product.names.iter().any(is_named))
+    }
+
+    /// Returns the product that keeps its data in a folder of a container, or in a parent of it.
+    pub fn of_data_directory(mount_target: &str) -> Option<&'static Self> {
+        PRODUCTS.iter().find(|product| product.keeps_data_in(mount_target))
+    }
+
+    fn keeps_data_in(&self, mount_target: &str) -> bool {
+        let rests = self.data_directories.iter().filter_map(|folder| mount_target.strip_prefix(folder));
+        rests.into_iter().any(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+}
+
+/// Returns the words of the last part of a repository's name.
+fn name_words(image: &ImageRef) -> impl Iterator<Item = &str> {
+    image.path.rsplit('/').next().unwrap_or_default().split(['-', '_', '.'])
+}

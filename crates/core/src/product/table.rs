@@ -1,0 +1,218 @@
+//! The known products. Folders and variables are those of the products' official images, and of Bitnami's.
+
+use super::{DataStep, Product, Upgrade};
+
+/// A database of which only the names and folders are known.
+const DATABASE: Product = Product {
+    name: "",
+    is_database: true,
+    names: &[],
+    data_directories: &[],
+    version_variables: &[],
+    version_marker: None,
+    majors: 1..=30,
+    data_step: None,
+    sorts_by_c_library: false,
+};
+
+const ALWAYS: u64 = 0;
+const NEVER: u64 = u64::MAX;
+
+pub(super) const POSTGRESQL: Product = Product {
+    name: "PostgreSQL",
+    names: &[
+        "postgres",
+        "postgresql",
+        "postgis",
+        "timescale",
+        "timescaledb",
+        "pgvector",
+        "pgvecto",
+        "spilo",
+        "patroni",
+    ],
+    data_directories: &[
+        "/var/lib/postgresql",
+        "/var/lib/pgsql",
+        "/opt/pgedge/data",
+        "/home/postgres/pgdata",
+        "/bitnami/postgresql",
+    ],
+    version_variables: &["PG_MAJOR", "PG_VERSION", "PGVERSION", "POSTGRESQL_VERSION"],
+    version_marker: Some("pg"),
+    majors: 8..=40,
+    data_step: Some(DataStep {
+        minor_is_safe_from: 10,
+        upgrade: Upgrade::Migration,
+        advice: "migrate the data first (pg_upgrade, or dump and restore)",
+    }),
+    sorts_by_c_library: true,
+    ..DATABASE
+};
+
+/// The first match counts: `percona-server-mongodb` is not the `percona` of a later row.
+pub(super) static PRODUCTS: &[Product] = &[
+    POSTGRESQL,
+    Product {
+        name: "MongoDB",
+        names: &["mongo", "mongod", "mongodb"],
+        data_directories: &["/data/db", "/data/configdb", "/bitnami/mongodb"],
+        version_variables: &["MONGO_VERSION", "MONGO_MAJOR"],
+        majors: 2..=30,
+        data_step: Some(DataStep {
+            minor_is_safe_from: NEVER,
+            upgrade: Upgrade::InPlaceThrough(&["3.4", "3.6", "4.0", "4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]),
+            advice: "back up, and check that featureCompatibilityVersion is the version that runs",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "MySQL",
+        names: &["mysql", "percona"],
+        data_directories: &["/var/lib/mysql", "/bitnami/mysql"],
+        version_variables: &["MYSQL_VERSION", "MYSQL_MAJOR"],
+        majors: 5..=30,
+        data_step: Some(DataStep {
+            minor_is_safe_from: NEVER,
+            upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4"]),
+            advice: "back up, and run util.checkForServerUpgrade() in MySQL Shell first",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "MariaDB",
+        names: &["mariadb"],
+        data_directories: &["/var/lib/mysql", "/bitnami/mariadb"],
+        version_variables: &["MARIADB_VERSION", "MARIADB_MAJOR"],
+        majors: 5..=30,
+        data_step: Some(DataStep {
+            minor_is_safe_from: NEVER,
+            upgrade: Upgrade::InPlace,
+            advice: "back up first, and run mariadb-upgrade afterwards",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "SQL Server",
+        names: &["mssql", "mssql/server", "mssql/rhel/server"],
+        data_directories: &["/var/opt/mssql"],
+        majors: 2017..=2099,
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlace,
+            advice: "back up every database first",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "Elasticsearch",
+        names: &["elasticsearch"],
+        data_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch"],
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlaceByMajor,
+            advice: "update to the last minor version, run the Upgrade Assistant and take a snapshot first",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "OpenSearch",
+        names: &["opensearch"],
+        data_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch"],
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlaceByMajor,
+            advice: "update to the last minor version and take a snapshot first",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "Cassandra",
+        names: &["cassandra"],
+        data_directories: &["/var/lib/cassandra", "/bitnami/cassandra"],
+        version_variables: &["CASSANDRA_VERSION"],
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlaceByMajor,
+            advice: "take a snapshot first, and run nodetool upgradesstables afterwards",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "ClickHouse",
+        names: &["clickhouse"],
+        data_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse"],
+        majors: 18..=99,
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlace,
+            advice: "back up, and read the backward incompatible changes in its changelog first",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "InfluxDB",
+        names: &["influxdb"],
+        data_directories: &["/var/lib/influxdb", "/var/lib/influxdb2", "/var/lib/influxdb3"],
+        version_variables: &["INFLUXDB_VERSION"],
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::Migration,
+            advice: "migrate the data first (influxd upgrade, or export and import)",
+        }),
+        ..DATABASE
+    },
+    Product {
+        name: "Nextcloud",
+        is_database: false,
+        names: &["nextcloud"],
+        version_variables: &["NEXTCLOUD_VERSION"],
+        majors: 9..=99,
+        data_step: Some(DataStep {
+            minor_is_safe_from: ALWAYS,
+            upgrade: Upgrade::InPlaceByMajor,
+            advice: "back up its database and its files first",
+        }),
+        ..DATABASE
+    },
+    Product { name: "Redis", names: &["redis"], data_directories: &["/var/lib/redis", "/bitnami/redis"], ..DATABASE },
+    Product { name: "Valkey", names: &["valkey"], data_directories: &["/bitnami/valkey"], ..DATABASE },
+    Product { name: "KeyDB", names: &["keydb"], ..DATABASE },
+    Product { name: "ScyllaDB", names: &["scylla"], data_directories: &["/var/lib/scylla"], ..DATABASE },
+    Product { name: "etcd", names: &["etcd"], data_directories: &["/var/lib/etcd", "/bitnami/etcd"], ..DATABASE },
+    Product { name: "CouchDB", names: &["couchdb"], data_directories: &["/opt/couchdb/data"], ..DATABASE },
+    Product {
+        name: "Couchbase",
+        names: &["couchbase", "couchbase/server"],
+        data_directories: &["/opt/couchbase/var"],
+        ..DATABASE
+    },
+    Product { name: "Oracle Database", data_directories: &["/opt/oracle/oradata"], ..DATABASE },
+    Product { name: "Neo4j", names: &["neo4j"], ..DATABASE },
+    Product {
+        name: "CockroachDB",
+        names: &["cockroach", "cockroachdb"],
+        data_directories: &["/cockroach/cockroach-data"],
+        ..DATABASE
+    },
+];
+
+/// Words that make a name with a product in it that of a tool for the product, or of a program that uses it.
+#[rustfmt::skip]
+pub(super) const TOOLS: &[&str] = &[
+    // Monitoring.
+    "exporter", "metrics", "monitor", "monitoring", "agent", "prometheus", "collector", "stat", "stats", "zabbix",
+    // Poolers and proxies.
+    "proxy", "pooler", "pool", "pgbouncer", "bouncer", "pgpool", "pgcat", "router", "haproxy", "proxysql", "maxscale",
+    "sentinel", "gateway",
+    // Interfaces.
+    "express", "admin", "adminer", "pgadmin", "phpmyadmin", "commander", "insight", "ui", "gui", "webui", "web", "browser",
+    "dashboard", "dashboards", "console", "studio", "workbench", "compass", "hq", "head", "manager", "viewer", "meta",
+    "api", "rest", "mcp",
+    // Clients and jobs.
+    "client", "cli", "shell", "tool", "tools", "toolkit", "utils", "backup", "backups", "xtrabackup", "pgbackrest", "dump",
+    "restore", "migrate", "migration", "migrations", "init", "seed", "sync", "curator", "reaper", "benchmark", "operator",
+    "controller", "connector",
+    // Programs that name the database that they were built for.
+    "fluentd", "logstash", "php", "nginx", "aio",
+];
