@@ -214,6 +214,9 @@ pub async fn follow(
     } else {
         session.out.line(&format!("{}: {}", plan.group, label(&outcome)));
     }
+    if session.out.has_failed() {
+        session.out.note(&format!("change {change} of {} ran without its output: {}", plan.group, label(&outcome)));
+    }
     choices(session, (&change, plan), &outcome, &progress);
     Ok(exit)
 }

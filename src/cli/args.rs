@@ -46,15 +46,20 @@ pub struct Args {
     pub verb: Option<Verb>,
 }
 
+/// Refuses a blank value, which is what an unset variable of a script leaves. It would clear a pin, or be the beginning of any id.
+fn not_blank(text: &str) -> Result<String, &'static str> {
+    if text.trim().is_empty() { Err("it is empty; is a variable not set?") } else { Ok(text.to_owned()) }
+}
+
 /// An edit of the pins in force.
 #[derive(Clone, Debug, Default, ClapArgs)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
     /// Pin a member to an image; without MEMBER the whole database or the single service; can be repeated
-    #[arg(long = "pin", value_name = "[MEMBER=]REF")]
+    #[arg(long = "pin", value_name = "[MEMBER=]REF", value_parser = not_blank)]
     pub pin: Vec<String>,
     /// Clear the pin of a member; `.` clears the group's own pin; can be repeated
-    #[arg(long = "unpin", value_name = "MEMBER")]
+    #[arg(long = "unpin", value_name = "MEMBER", value_parser = not_blank)]
     pub unpin: Vec<String>,
     /// Replace the group's pin document with this file; the spec of a pgEdge database (JSON) is converted
     #[arg(long = "pins", value_name = "FILE", conflicts_with_all = ["pin", "unpin"])]
@@ -97,12 +102,15 @@ impl PlanArgs {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum OnFailureArg {
     /// Roll back every touched unit (default for stacks and services)
+    #[value(alias = "all")]
     RollBackAll,
     /// Roll back the failed unit (default for databases)
+    #[value(alias = "unit")]
     RollBackUnit,
     /// Stop, and leave all units in their current state (default for nodes)
     Stop,
     /// Update the other units
+    #[value(alias = "go-on")]
     Continue,
 }
 
@@ -114,7 +122,7 @@ pub struct AckArgs {
     #[arg(long = "ack")]
     pub warnings: bool,
     /// Roll back to a digest that ran here even if its registry does not answer
-    #[arg(long)]
+    #[arg(long, alias = "unchecked")]
     pub unverified: bool,
     /// Name of the protected cluster that you mean to change
     #[arg(long = "ack-cluster", value_name = "NAME")]
@@ -271,7 +279,7 @@ pub enum Verb {
         /// GROUP, GROUP/MEMBER, or the name of a member or a service
         target: String,
         /// Roll back to the state before this change, or to this rollback candidate: its text, tag or digest
-        #[arg(long, value_name = "CHANGE|IMAGE")]
+        #[arg(long, value_name = "CHANGE|IMAGE", value_parser = not_blank)]
         to: Option<String>,
         /// Options for the plan
         #[command(flatten)]
@@ -303,6 +311,7 @@ pub enum Verb {
     #[command(after_help = help::RESUME)]
     Resume {
         /// Id of the change, or the beginning of the id
+        #[arg(value_parser = not_blank)]
         change: String,
         /// Choice; without one the choices are printed
         #[command(flatten)]

@@ -5,7 +5,8 @@ use serde_json::json;
 use super::Exit;
 use super::args::PinEditArgs;
 use super::out::Out;
-use super::session::{CliContext, EditedPinDoc, Failure, Session, usage};
+use super::pin_edit::{self, EditedPinDoc};
+use super::session::{CliContext, Failure, Session, usage};
 use pinnace_core::finding::{Code, Finding, Severity, gathered};
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::{check, pins, selector};
@@ -16,7 +17,7 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     let mut world = session.world().await?;
     let group = selector::group(&world, group)?;
     let before = session.pins_in_force(&mut world, &group).await?;
-    let EditedPinDoc { text, remarks, .. } = session.edited(&mut world, &group, edit).await?;
+    let EditedPinDoc { text, remarks, set } = pin_edit::edited(&session, &mut world, &group, edit).await?;
     let doc = pins::read(&text);
     let mut facts = session.facts();
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
@@ -27,7 +28,7 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     findings.extend(check::running_image_checks::check(&group, &pins::read(&before), &world, &facts));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
-        let goal = Goal::Pins { group: group.clone(), text, set: std::collections::BTreeSet::new() };
+        let goal = Goal::Pins { group: group.clone(), text, set };
         let draft = session.cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await?;
         findings.extend(draft.plan.findings.into_iter().filter(|finding| !finding.is(Code::NothingToDo)));
     }

@@ -1,17 +1,16 @@
 //! Completion in the shell, with the names of the swarm, and the manual page.
 
 use std::ffi::OsStr;
-use std::io::Write as _;
 use std::time::Duration;
 
 use clap::Command;
 use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 use clap_complete::env::CompleteEnv;
 
-use super::Exit;
 use super::args::{Args, CompletionShell};
 use super::image_completion;
 use super::session::{Failure, usage};
+use super::{Exit, Out};
 use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::docker::{Docker, EndpointInputs};
@@ -139,7 +138,7 @@ fn broken(error: &std::io::Error) -> Failure {
 }
 
 /// Prints the code that a shell sources to complete command lines of pinnace.
-pub fn print_script(shell: CompletionShell) -> Result<Exit, Failure> {
+pub fn print_script(out: &Out, shell: CompletionShell) -> Result<Exit, Failure> {
     let name = match shell {
         CompletionShell::Bash => "bash",
         CompletionShell::Fish => "fish",
@@ -155,14 +154,14 @@ pub fn print_script(shell: CompletionShell) -> Result<Exit, Failure> {
     if matches!(shell, CompletionShell::Bash) {
         script.extend_from_slice(WHOLE_WORDS.as_bytes());
     }
-    std::io::stdout().write_all(&script).map_err(|error| broken(&error))?;
+    out.line(String::from_utf8_lossy(&script).trim_end());
     Ok(Exit::Done)
 }
 
 /// Prints the manual page: all verbs with their options.
-pub fn print_manual() -> Result<Exit, Failure> {
+pub fn print_manual(out: &Out) -> Result<Exit, Failure> {
     let page = manual().map_err(|error| broken(&error))?;
-    std::io::stdout().write_all(page.as_bytes()).map_err(|error| broken(&error))?;
+    out.line(page.trim_end());
     Ok(Exit::Done)
 }
 

@@ -8,7 +8,7 @@ use super::cluster_guard::{GuardQuestions, guard_of_swarm, obstacle};
 use super::history::read_timeline;
 use super::out::Out;
 use super::session::{CliContext, Failure, Session, offset, usage};
-use crate::console::record;
+use crate::console::record_while;
 use pinnace_core::history::{TimelineEntry, incident_timeline, since};
 use pinnace_core::logs::parse_since;
 use pinnace_core::plan::Scope;
@@ -34,11 +34,17 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
-    let mut printer =
-        TimelinePrinter { out: session.out.clone(), json: args.json, only, since, printed: BTreeSet::new() };
+    let mut printer = TimelinePrinter {
+        out: session.out.clone(),
+        json: args.json,
+        only,
+        since,
+        printed: BTreeSet::new(),
+        is_open: true,
+    };
     printer.print(&world, |_| true);
-    if args.follow {
-        return follow(guarded(session).await, &stage.common, printer).await;
+    if args.follow && printer.is_open {
+        return follow(guarded(session).await, &stage.common, printer, |printer| printer.is_open).await;
     }
     if printer.printed.is_empty() && !args.json {
         session.out.line("nothing happened that this machine or the journal knows of");
@@ -53,8 +59,10 @@ pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure>
         return Ok(obstacle(&session, None, GuardQuestions::None).await.unwrap_or(Exit::Choice));
     }
     let since = Some(session.cluster.docker.clock().now());
-    let printer = TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new() };
-    follow(session, &stage.common, printer).await
+    let printer =
+        TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new(), is_open: true };
+    // The recording is still of use when the reader of the output has gone.
+    follow(session, &stage.common, printer, |printer| !printer.out.has_failed()).await
 }
 
 /// Gives a session the protection that its swarm has under other addresses: these are not watched here.
@@ -62,8 +70,13 @@ async fn guarded(session: Session) -> Session {
     Session { guard: guard_of_swarm(&session).await.0, ..session }
 }
 
-/// Records what happens, and prints each new entry of the timeline.
-async fn follow(session: Session, common: &CommonArgs, mut printer: TimelinePrinter) -> Result<Exit, Failure> {
+/// Records what happens, and prints each new entry of the timeline, for as long as `goes_on`.
+async fn follow(
+    session: Session,
+    common: &CommonArgs,
+    mut printer: TimelinePrinter,
+    goes_on: fn(&TimelinePrinter) -> bool,
+) -> Result<Exit, Failure> {
     if let Some(folder) = session.state.as_deref().filter(|_| session.guard != WriteProtection::ReadOnly)
         && let Err(cause) = check_room(folder)
     {
@@ -80,8 +93,9 @@ async fn follow(session: Session, common: &CommonArgs, mut printer: TimelinePrin
         }
         // A change without its record would be printed again, in other words, once that is read.
         printer.print(world, |entry| entry.change().is_none_or(|change| change.record.is_some()));
+        goes_on(&printer)
     };
-    record(session.into_parts(common), look).await.map(|()| Exit::Done).map_err(|error| Failure {
+    record_while(session.into_parts(common), look).await.map(|()| Exit::Done).map_err(|error| Failure {
         message: format!("cannot receive signals: {error}"),
         hint: String::new(),
         exit: Exit::Usage,
@@ -104,6 +118,8 @@ struct TimelinePrinter {
     only: Option<(GroupKey, Scope)>,
     since: Option<Time>,
     printed: BTreeSet<String>,
+    /// False once a line could not be printed.
+    is_open: bool,
 }
 
 impl TimelinePrinter {
@@ -123,11 +139,8 @@ impl TimelinePrinter {
             if !self.printed.insert(line.clone()) {
                 continue;
             }
-            if self.json {
-                self.out.json_line(event.at, &event);
-            } else {
-                self.out.stream_line(event.at, &line);
-            }
+            self.is_open &=
+                if self.json { self.out.json_line(event.at, &event) } else { self.out.stream_line(event.at, &line) };
         }
     }
 }

@@ -79,6 +79,7 @@ Examples:
 pub(super) const SCALE: &str = "\
 Examples:
   pinnace scale web_api=5 --dry-run       show what starts, and where it fits
+  pinnace scale web_api=+2                two more than it has; -2 for two fewer
   pinnace scale web_api=0 web_job=0       stop two services of a stack
   pinnace scale web_api=start             start it with the number it had
   pinnace rollback web --to CHANGE        take that change back";
@@ -171,3 +172,6 @@ impl Args {
         Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -26,6 +26,7 @@ mod merged_lines;
 mod node;
 mod node_conditions;
 mod out;
+mod pin_edit;
 mod plan;
 mod plan_goal;
 mod planning;
@@ -39,6 +40,7 @@ mod session;
 mod several_clusters;
 mod show_pins;
 mod sim;
+mod standard_output;
 mod status;
 mod why;
 
@@ -70,6 +72,8 @@ pub enum Exit {
     Unusable = 4,
     /// A change that was left partially applied.
     Partial = 5,
+    /// A command that succeeded, and whose output could not be written.
+    OutputLost = 6,
 }
 
 impl From<Exit> for ExitCode {
@@ -83,9 +87,13 @@ pub fn run() -> ExitCode {
     completion::complete();
     let args = match Args::read(std::env::args_os()) {
         Ok(args) => args,
-        Err(error) => {
+        Err(error) if error.use_stderr() => {
             let _ = error.print();
-            return if error.use_stderr() { Exit::Usage.into() } else { Exit::Done.into() };
+            return Exit::Usage.into();
+        }
+        Err(help) => {
+            standard_output::write_help(&help);
+            return with_output(Exit::Done, &Out::Standard).into();
         }
     };
     pinnace_engine::install_crypto();
@@ -97,7 +105,10 @@ pub fn run() -> ExitCode {
             return Exit::Unusable.into();
         }
     };
-    let exit = runtime.block_on(run_and_report(args, Out::Standard, Vec::new()));
+    let exit = runtime.block_on(async {
+        standard_output::outlive_size_limit();
+        run_and_report(args, Out::Standard, Vec::new()).await
+    });
     // A name lookup that hangs blocks a thread; it must not delay the end of the program.
     runtime.shutdown_background();
     drop(log);
@@ -141,8 +152,14 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
         stage.out.failure(&failure.message, &failure.hint);
         failure.exit
     });
+    let exit = with_output(exit, &stage.out);
     tracing::info!("ended with exit code {}", exit as u8);
     exit
+}
+
+/// Returns the exit code of a verb, which is no success without its output. Its other codes say more about the swarm, and stay.
+fn with_output(exit: Exit, out: &Out) -> Exit {
+    if exit == Exit::Done && out.has_failed() { Exit::OutputLost } else { exit }
 }
 
 /// Returns the name of a verb, without its arguments.
@@ -189,8 +206,8 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Inspect(asked) => Box::pin(inspect::run(stage, &asked)).await,
         Verb::Config { verb } => config::run(stage, verb),
         Verb::Keys(asked) => config::keys(stage, &asked),
-        Verb::Completions(asked) => completion::print_script(asked.shell),
-        Verb::Man => completion::print_manual(),
+        Verb::Completions(asked) => completion::print_script(&stage.out, asked.shell),
+        Verb::Man => completion::print_manual(&stage.out),
         Verb::Sim(asked) => sim::run(&asked).await,
         Verb::Journal { verb: JournalVerb::Check { json } } => journal::check(stage, json).await,
         Verb::Journal { verb: JournalVerb::Repair { yes, ack_cluster, json } } => {

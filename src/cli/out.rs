@@ -1,4 +1,4 @@
-//! The output of verbs: text for people, JSON for programs. Only this module writes to the standard streams.
+//! The output of verbs: text for people, JSON for programs. All of it reaches the standard streams through here.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::standard_output;
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
@@ -45,10 +46,10 @@ pub enum MergedLine {
 }
 
 impl Out {
-    /// Prints a line; a closed pipe drops the output, and does not end the verb.
+    /// Prints a line; if that fails, the verb goes on without its output, and a change is not left half done.
     pub fn line(&self, text: &str) {
         match self {
-            Self::Standard => drop(writeln!(std::io::stdout().lock(), "{text}")),
+            Self::Standard => standard_output::write(&format!("{text}\n")),
             Self::Kept(kept) => kept.lock().unwrap_or_else(PoisonError::into_inner).0.extend([text, "\n"]),
             Self::Merged(_) => self.note(text),
         }
@@ -57,7 +58,10 @@ impl Out {
     /// Prints a line of a stream that may have no end, about this time; returns false once nobody reads it.
     pub fn stream_line(&self, at: Option<Time>, text: &str) -> bool {
         match self {
-            Self::Standard => writeln!(std::io::stdout().lock(), "{text}").is_ok(),
+            Self::Standard => {
+                self.line(text);
+                standard_output::is_open()
+            }
             Self::Merged(to) => {
                 to.lines.send(MergedLine::Output(at, format!("{}  {text}", clean(&to.cluster)))).is_ok()
             }
@@ -79,6 +83,11 @@ impl Out {
             (Ok(text), _) => self.stream_line(at, &text),
             (Err(_), _) => true,
         }
+    }
+
+    /// Returns whether output was lost, and not because its reader had enough.
+    pub(super) fn has_failed(&self) -> bool {
+        matches!(self, Self::Standard) && standard_output::has_failed()
     }
 
     /// Prints a line to the error stream.

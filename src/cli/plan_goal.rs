@@ -3,7 +3,8 @@
 use clap::ValueEnum;
 
 use super::args::PinEditArgs;
-use super::session::{EditedPinDoc, Failure, Session};
+use super::pin_edit::{self, EditedPinDoc};
+use super::session::{Failure, Session};
 use pinnace_core::plan::{DriftResolution, Goal, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -12,6 +13,7 @@ use pinnace_core::world::World;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum DriftChoice {
     /// Update the services to their pins
+    #[value(alias = "back")]
     ToPin,
     /// Pin what the services run; no service is touched
     Accept,
@@ -28,7 +30,7 @@ pub async fn goal(
     (edit, drift): (&PinEditArgs, Option<DriftChoice>),
 ) -> Result<(Goal, EditedPinDoc), Failure> {
     let Some(drift) = drift else {
-        let edited = session.edited(world, &group, edit).await?;
+        let edited = pin_edit::edited(session, world, &group, edit).await?;
         return Ok((Goal::Pins { group, text: edited.text.clone(), set: edited.set.clone() }, edited));
     };
     let how = match drift {

@@ -8,6 +8,7 @@ use super::session::{Failure, Session, usage};
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Consent, Goal, PlanDraft, PlanOptions, SavedPlan, moved};
 use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
+use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 use pinnace_engine::private_files::{read_text, replace};
@@ -64,8 +65,12 @@ impl PlanWithInput {
     /// Prints the plan, and saves it to a file if one is given; an error among its findings is exit code 1.
     ///
     /// # Errors
-    /// If the file cannot be written.
+    /// If the file cannot be written, or exists and is something else than a saved plan.
     pub fn show(self, session: &Session, out: Option<&Path>, json: bool) -> Result<Exit, Failure> {
+        if let Some(file) = out.filter(|file| !is_replaceable(file)) {
+            let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
+            return Err(usage(message, "name another file with `--out`"));
+        }
         if json {
             session.out.json(&self.draft.plan);
         } else {
@@ -94,6 +99,12 @@ impl PlanWithInput {
     }
 }
 
+/// Returns whether nothing but an earlier plan is lost if a plan is saved to this path. An empty file is what `mktemp` makes.
+fn is_replaceable(file: &Path) -> bool {
+    let is_plan = |text: String| text.trim().is_empty() || SavedPlan::is_one(&text);
+    !file.exists() || (file.is_file() && read_text(file, LARGEST_PLAN).is_ok_and(is_plan))
+}
+
 /// Returns whether an argument names an existing plan file, and not a group.
 pub fn is_file(argument: &str) -> bool {
     let path = Path::new(argument);
@@ -109,12 +120,12 @@ fn manner(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOption
         _ => CredentialPolicy::Auto,
     };
     let replacing = if ways.start_first { UpdateOrderOption::StartFirst } else { UpdateOrderOption::AsItIs };
-    let id = |name: &String| {
-        let found = world.members(group).find(|service| service.name == *name);
+    let mut order = Vec::new();
+    for name in &ways.order {
         let names = || world.members(group).map(|service| service.name.clone()).collect::<Vec<_>>().join(", ");
         let none = || usage(format!("{group} has no service `{name}`"), format!("choose one of: {}", names()));
-        found.map(|service| service.id.clone()).ok_or_else(none)
-    };
-    let order = ways.order.iter().map(id).collect::<Result<_, _>>()?;
+        let scope = selector::scope(world, group, name).ok_or_else(none)?;
+        order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
+    }
     Ok(PlanOptions { sending, replacing, order })
 }

@@ -1,5 +1,7 @@
 //! `pinnace resume`: resumes, rolls back or closes an unfinished change, from any manager.
 
+use serde_json::json;
+
 use super::args::{ResumeChoice, SharedApplyArgs};
 use super::cluster_guard::{GuardQuestions, obstacle};
 use super::out;
@@ -36,7 +38,12 @@ pub async fn run(
     };
     let slot = entry.slot.clone();
     if slot.labels.state.is_terminal() {
-        session.out.line(&format!("change {} has ended: {}", slot.change, slot.labels.state.label()));
+        let state = slot.labels.state.label();
+        if json {
+            session.out.json(&json!({ "change": slot.change, "outcome": "nothing-to-do", "state": state }));
+        } else {
+            session.out.line(&format!("change {} has ended: {state}", slot.change));
+        }
         return Ok(Exit::Done);
     }
     if slot.is_foreign() {
@@ -57,7 +64,7 @@ pub async fn run(
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
-        offer(&session, &entry, &record, &world);
+        offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
     let returns = order.returns_to_what_ran(&record.plan);
@@ -83,8 +90,24 @@ fn order(choice: ResumeChoice) -> Option<OperatorCommand> {
 }
 
 /// Prints the choices, each described by the resulting images.
-fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World) {
+fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
     let (out, slot, cluster) = (&session.out, &entry.slot, session.option());
+    let progress = Progress::of_slot(slot, record.plan.units.len());
+    let (plan, progress, history) = (&record.plan, &progress, world.history(&record.plan.group));
+    let edited = &edited_by_others(Some(plan), progress, world);
+    let contradicted = &contradicted(Some(plan), progress, world);
+    let offered =
+        CommandContext { plan, progress, history, edited, contradicted, past: None, asks: false, offset: offset() };
+    let choices = [
+        ("--continue", OperatorCommand::Continue),
+        ("--roll-back", OperatorCommand::RollBack),
+        ("--keep", OperatorCommand::KeepAsIs),
+    ]
+    .map(|(flag, order)| (flag, change::offer(order, offered)));
+    if json {
+        let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
+        return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));
+    }
     let (group, by) = (&slot.labels.group, &slot.labels.by);
     out.line(&format!("change {} of {group} by {by} is {}", slot.change, entry.outcome()));
     if let Some(question) = slot.labels.sum.strip_prefix(WAITS) {
@@ -97,10 +120,6 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
         .map(|(at, unit)| vec![format!("  {}", state(at)), unit.service.clone(), out::edit(unit)])
         .collect();
     out.table(&rows);
-    let progress = Progress::of_slot(slot, record.plan.units.len());
-    let (plan, progress, history) = (&record.plan, &progress, world.history(&record.plan.group));
-    let edited = &edited_by_others(Some(plan), progress, world);
-    let contradicted = &contradicted(Some(plan), progress, world);
     for (at, unit) in plan.active() {
         if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.units.get(at)) {
             out.line(&contradiction_note(unit, unit_progress.state));
@@ -108,14 +127,8 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
             out.line(&format!("another client changed {} since", unit.service));
         }
     }
-    let offered =
-        CommandContext { plan, progress, history, edited, contradicted, past: None, asks: false, offset: offset() };
-    for (flag, order) in [
-        ("--continue", OperatorCommand::Continue),
-        ("--roll-back", OperatorCommand::RollBack),
-        ("--keep", OperatorCommand::KeepAsIs),
-    ] {
-        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {}", slot.change, change::offer(order, offered)));
+    for (flag, effect) in choices {
+        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.change));
     }
 }
 

@@ -9,7 +9,7 @@ use super::planning::PlanWithInput;
 use super::session::{CliContext, Failure, Session, usage};
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::selector;
-use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
 use pinnace_core::world::World;
 
 /// Plans the numbers of replicas, and applies the plan unless it has only to be shown or saved.
@@ -25,18 +25,27 @@ pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> 
     apply::carry_out(&session, planned.draft, &args.apply, args.json).await
 }
 
-/// Returns the goal for arguments such as `web_api=5`; all services have to be of one group.
+/// Returns the goal for arguments such as `web_api=5` or `web_api=+1`; all services have to be of one group.
 fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
     let mut replicas = BTreeMap::new();
     let mut groups: Vec<GroupKey> = Vec::new();
     for arg in args {
-        let wrong = || usage(format!("`{arg}` is not SERVICE=N"), "write a service and a number, such as `web_api=3`");
-        let (name, count) = arg.rsplit_once('=').ok_or_else(wrong)?;
-        let target = match count {
-            "start" => ReplicaTarget::Start,
-            _ => ReplicaTarget::Count(count.parse().map_err(|_| wrong())?),
+        let wrong = |message: String| {
+            usage(
+                message,
+                "write a number such as `web_api=3`, or a difference such as `web_api=+1`; 0 stops a service",
+            )
         };
+        let parts = arg.rsplit_once('=').filter(|(_, count)| ReplicaTarget::read(count, u64::MAX).is_ok());
+        let (name, count) = parts.ok_or_else(|| wrong(format!("`{arg}` is not SERVICE=N")))?;
         let (group, service) = service(world, name)?;
+        let target = match service.mode {
+            ServiceMode::Replicated(now) => {
+                ReplicaTarget::read(count, now).map_err(|why| wrong(format!("{}: {why}", service.name)))?
+            }
+            // The plan says why it cannot be scaled to any number.
+            _ => ReplicaTarget::Start,
+        };
         if replicas.insert(service.name.clone(), target).is_some() {
             return Err(usage(format!("`{}` is named twice", service.name), "name each service once"));
         }

@@ -1,24 +1,19 @@
 //! The session of a verb: endpoint, journal, registries, folders and the user's configuration.
 
-use std::collections::BTreeSet;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::Exit;
-use super::args::{CommonArgs, JournalStoreArg, PinEditArgs};
+use super::args::{CommonArgs, JournalStoreArg};
 use super::cluster_guard::{guard_of, tables};
 use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach};
-use super::config_files::{LARGEST, config_file, settings};
+use super::config_files::{config_file, settings};
 use super::out::Out;
-use pinnace_core::check::{first_names, members};
-use pinnace_core::finding::{Finding, gathered};
-use pinnace_core::pins::{self, PinScope};
-use pinnace_core::plan::Plan;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
 use pinnace_core::selector::NameMatchError;
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
@@ -26,7 +21,6 @@ use pinnace_engine::docker::{DockerError, Endpoint, EndpointInputs};
 use pinnace_engine::execute::StartRefusal;
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
-use pinnace_engine::private_files::read_text;
 use pinnace_engine::registry::{DOCKER_CERTS, RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 use pinnace_tui::config::{
@@ -73,27 +67,6 @@ impl From<StartRefusal> for Failure {
 /// Creates a failure with the exit code of a usage error.
 pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
     Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
-}
-
-/// An edited pin document, with findings about its import.
-#[derive(Default)]
-pub struct EditedPinDoc {
-    /// The TOML text of the document.
-    pub text: String,
-    /// Findings about parts of another format that could not be imported.
-    pub remarks: Vec<Finding>,
-    /// The pins that the command line sets.
-    pub set: BTreeSet<PinScope>,
-}
-
-impl EditedPinDoc {
-    /// Moves the findings into a plan.
-    pub fn remarked(&mut self, plan: &mut Plan) {
-        if !self.remarks.is_empty() {
-            plan.findings.append(&mut self.remarks);
-            plan.findings = gathered(std::mem::take(&mut plan.findings));
-        }
-    }
 }
 
 /// The context of a verb.
@@ -257,45 +230,6 @@ impl Session {
         }
     }
 
-    /// Returns the group's pin document in force with an edit applied.
-    ///
-    /// # Errors
-    /// If the edit names something unknown, or the record in force cannot be read.
-    pub async fn edited(
-        &self,
-        world: &mut World,
-        group: &GroupKey,
-        edit: &PinEditArgs,
-    ) -> Result<EditedPinDoc, Failure> {
-        if let Some(file) = &edit.pins {
-            let text = read_text(file, LARGEST).map_err(|error| {
-                usage(format!("cannot read {}: {error}", file.display()), "name a readable TOML file")
-            })?;
-            if !pins::is_json(&text) {
-                return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
-            }
-            let taken = pins::import(&text, group, world)
-                .map_err(|error| usage(format!("{}: {error}", file.display()), error.hint()))?;
-            return Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() });
-        }
-        let mut text = self.pins_in_force(world, group).await?;
-        let mut set = BTreeSet::new();
-        for pin in &edit.pin {
-            let (member, image) = match pin.split_once('=') {
-                Some((member, image)) => (Some(member), image),
-                None => (None, pin.as_str()),
-            };
-            let key = key(world, group, member)?;
-            text = pins::set(&text, &key, image);
-            set.insert(key);
-        }
-        for member in &edit.unpin {
-            let member = (member != ".").then_some(member.as_str());
-            text = pins::clear(&text, &key(world, group, member)?);
-        }
-        Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
-    }
-
     /// Reads the journal if it could not be read with the rest of the swarm.
     ///
     /// # Errors
@@ -329,20 +263,6 @@ pub fn operator_credentials() -> CredentialStore {
 /// Returns whether the journal is on this machine and not in the swarm.
 fn on_disk(common: &CommonArgs, config: &Config) -> bool {
     common.journal.map_or(config.settings.journal == JournalStore::Disk, |kept| kept == JournalStoreArg::Disk)
-}
-
-fn key(world: &World, group: &GroupKey, member: Option<&str>) -> Result<pins::PinScope, Failure> {
-    let known = || first_names(&members(group, world));
-    match member {
-        None if group.kind == GroupKind::Stack => Err(usage(
-            format!("{group} has one image for each service: name a member, `--pin MEMBER=REF`"),
-            format!("choose one of: {}", known()),
-        )),
-        None => Ok(pins::PinScope::Group),
-        Some(member) => pins::key_for(world, group, member).ok_or_else(|| {
-            usage(format!("{group} has no member or service `{member}`"), format!("choose one of: {}", known()))
-        }),
-    }
 }
 
 /// Returns the state folder for drafts and the local journal: `$XDG_STATE_HOME/pinnace`.

@@ -26,5 +26,6 @@ mod written_files;
 
 pub use effects::EffectRunner;
 pub use recorder::record;
+pub(crate) use recorder::record_while;
 pub use replay::replay;
 pub use start::{ConsoleCluster, ConsoleSetup, console, demo};

@@ -24,7 +24,16 @@ const INTERVAL: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// If the signals cannot be received.
-pub async fn record(mut parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
+pub async fn record(parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
+    let look = |world: &World| {
+        look(world);
+        true
+    };
+    record_while(parts, look).await
+}
+
+/// Records like [`record`], and also ends when `look` returns false.
+pub(crate) async fn record_while(mut parts: ConsoleSetup, mut look: impl FnMut(&World) -> bool) -> io::Result<()> {
     parts.clusters.truncate(1);
     let Some(cluster) = parts.clusters.first() else { return Ok(()) };
     let clock = cluster.cluster.docker.clock();
@@ -48,8 +57,10 @@ pub async fn record(mut parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io
         }
         effects.extend(follow_up(&mut state));
         has_news |= effects.iter().any(|effect| matches!(effect, Effect::RecordEvents { .. }));
-        if let Some(one) = state.clusters.get(ClusterId::FIRST).filter(|_| has_news) {
-            look(&one.world);
+        if let Some(one) = state.clusters.get(ClusterId::FIRST).filter(|_| has_news)
+            && !look(&one.world)
+        {
+            effects.push(Effect::Quit);
         }
         for effect in effects {
             if effect == Effect::Quit {

@@ -25,7 +25,7 @@ const LAYERS: &[Layer] = &[
     Layer {
         folder: "crates/core",
         ours: &[],
-        // The last two crates are pure functions of text: fuzzy tag search and pattern matching.
+        // `nucleo-matcher`, `strsim` and `fast-glob` are pure functions of text: fuzzy search, near names and patterns.
         crates: &[
             "serde",
             "serde_json",
@@ -34,6 +34,7 @@ const LAYERS: &[Layer] = &[
             "jiff",
             "thiserror",
             "nucleo-matcher",
+            "strsim",
             "fast-glob",
             "arcstr",
             "unicode-width",
@@ -45,17 +46,7 @@ const LAYERS: &[Layer] = &[
     Layer {
         folder: "crates/tui",
         ours: &["pinnace-core"],
-        crates: &[
-            "ratatui",
-            "termina",
-            "tui-textarea",
-            "unicode-width",
-            "strsim",
-            "serde",
-            "serde_json",
-            "toml",
-            "thiserror",
-        ],
+        crates: &["ratatui", "termina", "tui-textarea", "unicode-width", "serde", "serde_json", "toml", "thiserror"],
         never: &[],
         pure: true,
     },

@@ -104,6 +104,8 @@ mod source;
 #[cfg(test)]
 mod ssh;
 #[cfg(test)]
+mod standard_output;
+#[cfg(test)]
 mod stopped;
 #[cfg(test)]
 mod swarm;

@@ -1,8 +1,10 @@
-//! Fuzzy search: scores texts against typed letters that have to occur in the same order.
+//! Fuzzy search: scores texts against typed letters that have to occur in the same order, and finds the name
+//! that a mistyped one stands for.
 
 use crate::shared_code::SharedSort as _;
 use nucleo_matcher::pattern::{AtomKind, CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
+use strsim::osa_distance;
 
 /// A parsed search text, ready to be matched against many candidates.
 #[derive(Debug)]
@@ -52,9 +54,49 @@ impl Fuzzy {
     }
 }
 
+/// Finds the known name nearest to `wrong`, if it is near enough for a typing mistake.
+pub fn nearest<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
+    let wrong = fold(wrong);
+    // At most a third of the letters may be wrong; with more it is another word.
+    let limit = (wrong.chars().count() / 3).max(1);
+    known
+        .into_iter()
+        .map(|name| (osa_distance(&wrong, &fold(name)), name))
+        .filter(|(distance, _)| *distance <= limit)
+        .min_by_key(|(distance, _)| *distance)
+        .map(|(_, name)| name)
+}
+
+/// Returns the hint for a mistyped name, if a known name is near.
+pub fn did_you_mean<'n>(wrong: &str, known: impl IntoIterator<Item = &'n str>) -> Option<String> {
+    nearest(wrong, known).map(|name| format!("did you mean `{name}`?"))
+}
+
+/// Removes differences of case and of `-` and `_`, the most frequent mistakes, before a comparison.
+fn fold(name: &str) -> String {
+    name.chars().map(|c| if c == '_' { '-' } else { c }).flat_map(char::to_lowercase).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn finds_what_was_meant_and_nothing_else() {
+        let known = ["ctrl", "rollback", "page-down", "read_only", "up"];
+        for (wrong, expected) in [
+            ("crtl", Some("ctrl")),
+            ("rolback", Some("rollback")),
+            ("Page_Down", Some("page-down")),
+            ("read-only", Some("read_only")),
+            ("readonly", Some("read_only")),
+            ("pu", Some("up")),
+            ("launch", None),
+            ("", None),
+        ] {
+            assert_eq!(nearest(wrong, known), expected, "{wrong}");
+        }
+    }
 
     #[test]
     fn matched_letters_are_known_by_their_position() {

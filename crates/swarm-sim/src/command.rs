@@ -83,14 +83,15 @@ pub async fn run(options: &Options) -> Result<(), CommandError> {
     };
     let socket = options.socket.display().to_string();
     listen_unix(Arc::clone(&sim), ServerKind::Engine(None), &options.socket).map_err(|why| cannot(&socket, &why))?;
-    print(&format!("engine unix://{socket}"));
+    let print = |line: &str| print(line).inspect_err(|_| drop(std::fs::remove_file(&options.socket)));
+    print(&format!("engine unix://{socket}"))?;
     if let Some(address) = &options.registry {
         let only = registries.first().filter(|_| registries.len() == 1).cloned();
         let listening = listen_tcp(Arc::clone(&sim), ServerKind::Registry(only), address).await;
         let (at, _) = listening.map_err(|why| cannot(address, &why))?;
-        print(&format!("registry {at} for {}", registries.join(", ")));
+        print(&format!("registry {at} for {}", registries.join(", ")))?;
     }
-    print(&format!("ready after {} ms", began.elapsed().as_millis()));
+    print(&format!("ready after {} ms", began.elapsed().as_millis()))?;
     signalled().await;
     let _ = std::fs::remove_file(&options.socket);
     Ok(())
@@ -113,10 +114,13 @@ fn made(options: &Options) -> Result<(World, Vec<PlannedFault>), CommandError> {
 }
 
 /// Prints a line. A closed pipe is ignored: the simulator keeps running.
-fn print(line: &str) {
-    let mut out = std::io::stdout().lock();
-    let _ = writeln!(out, "{line}");
-    let _ = out.flush();
+fn print(line: &str) -> Result<(), CommandError> {
+    match writeln!(std::io::stdout(), "{line}") {
+        Err(why) if why.kind() != std::io::ErrorKind::BrokenPipe => {
+            Err(error(format!("cannot write to standard output: {why}"), "send it somewhere else"))
+        }
+        _ => Ok(()),
+    }
 }
 
 async fn signalled() {

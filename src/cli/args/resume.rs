@@ -11,9 +11,9 @@ pub struct ResumeChoice {
     #[arg(long = "continue")]
     pub forward: bool,
     /// Roll back every touched unit
-    #[arg(long)]
+    #[arg(long, alias = "put-back")]
     pub roll_back: bool,
     /// Close the change, and keep every unit in its current state
-    #[arg(long)]
+    #[arg(long, alias = "leave")]
     pub keep: bool,
 }

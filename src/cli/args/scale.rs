@@ -11,7 +11,7 @@ use super::SharedApplyArgs;
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct ScaleArgs {
-    /// Service and its number of replicas; 0 stops it, and `start` starts it with the number it had
+    /// Service and its number of replicas, or +N or -N for more or fewer; 0 stops it, and `start` starts it with the number it had
     #[arg(required = true, value_name = "SERVICE=N")]
     pub replicas: Vec<String>,
     /// Print the plan, and do not apply it

@@ -5,6 +5,7 @@ pub mod image_check_input;
 mod image_content;
 mod images_by_pin;
 mod lookup_diagnosis;
+mod pin_text;
 pub mod planned_update;
 mod registry;
 pub mod replicas;
@@ -28,7 +29,7 @@ use super::finding::{Code, Finding, Severity};
 use super::image::ImageRef;
 use super::image_tag::keeps_data;
 use super::journal::ChangeEntry;
-use super::pins::{self, MANIFEST, PinDoc, PinScope};
+use super::pins::{MANIFEST, PinDoc, PinScope};
 use super::registry::{Fact, FactSource, Facts};
 use super::swarm::Service;
 use super::world::World;
@@ -37,7 +38,7 @@ use crate::name_list::join_names;
 use crate::pins::ImageOrigin;
 use crate::registry::FactQuery;
 use crate::shared_code::SharedSort as _;
-use crate::swarm::{GroupKey, GroupKind, is_postgres};
+use crate::swarm::{GroupKey, is_postgres};
 
 /// The number of newest changes whose records are read to judge an image.
 const CHANGES: usize = 20;
@@ -56,8 +57,7 @@ pub struct SpannedFinding {
 /// Checks a pin document and returns its findings, ordered by position in the text, then by severity.
 pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<SpannedFinding> {
     let before = in_force(group, world);
-    let mut found: Vec<SpannedFinding> = doc.slips.iter().map(slip).collect();
-    found.extend(strangers(group, doc, world));
+    let mut found = pin_text::check(group, doc, &before, world);
     for wish in wishes(group, doc, &before, world, facts) {
         let (place, findings) = (wish.place(doc), wish.findings(group, doc, world, facts));
         // A malformed reference is marked from the byte of its mistake; the 1 skips the opening quote.
@@ -208,46 +208,6 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
 pub(crate) fn about_reference(message: &str, text: &str) -> Finding {
     Finding::new(Severity::Error, Code::ReferenceSyntax, format!("`{text}`"), message)
         .hint("write `[registry[:port]/]repository[:tag][@sha256:…]`")
-}
-
-fn slip(slip: &super::pins::PinError) -> SpannedFinding {
-    let severity = if slip.code == Code::PinSyntax { Severity::Error } else { Severity::Warning };
-    let finding = Finding::new(severity, slip.code, "the pin document", slip.message.clone()).hint(slip.hint.clone());
-    SpannedFinding { key: None, at: slip.at.clone(), finding }
-}
-
-/// Reports pins for db nodes or services that the group does not have, and a group pin in a stack, whose
-/// services must be pinned by name.
-fn strangers(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFinding> {
-    let mut found = Vec::new();
-    let names = std::cell::LazyCell::new(|| members(group, world));
-    let known: BTreeSet<PinScope> = world.members(group).flat_map(|service| pins::keys_of(group, service)).collect();
-    let sections = doc.headers.iter().chain(doc.place.iter().filter(|(key, _)| **key == PinScope::Group));
-    for (key, at) in sections {
-        let subject = key.to_string();
-        if *key == PinScope::Group && group.kind == GroupKind::Stack && doc.pins.contains_key(key) {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::PinUnknown,
-                subject,
-                "the services of a stack need separate pins: one image for all of them is a mistake",
-            )
-            .hint(format!("pin them by name: {}", first_names(&names)));
-            found.push(SpannedFinding { key: Some(key.clone()), at: at.clone(), finding });
-        } else if *key != PinScope::Group && !known.contains(key) {
-            let (what, name) = match key {
-                PinScope::Service(name) => ("service", name),
-                PinScope::Member(name) => ("db node", name),
-                PinScope::Group => continue,
-            };
-            let pinned = doc.pins.contains_key(key);
-            let severity = if pinned { Severity::Error } else { Severity::Info };
-            let finding = Finding::new(severity, Code::PinUnknown, subject, format!("{group} has no {what} `{name}`"))
-                .hint(format!("choose one of: {}", first_names(&names)));
-            found.push(SpannedFinding { key: Some(key.clone()), at: at.clone(), finding });
-        }
-    }
-    found
 }
 
 /// The most names in a hint.

@@ -50,6 +50,11 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
     for (key, value) in table.get_ref() {
         reader.take(&mut contract, key.get_ref(), key.span(), value);
     }
+    let without_rules =
+        Contract { name: contract.name.clone(), description: contract.description.clone(), ..Contract::default() };
+    if reader.mistakes.is_empty() && contract == without_rules {
+        reader.mistake(0, "it has no rules, so every image would keep it", "add a rule, such as `immutable = true`");
+    }
     let mut mistakes = reader.mistakes;
     mistakes.shared_sort_by_key(|mistake| (mistake.line, mistake.column));
     if mistakes.is_empty() { Ok(contract) } else { Err(mistakes) }

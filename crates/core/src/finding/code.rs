@@ -52,10 +52,15 @@ codes! {
         "a key without a value: `=` is missing";
         "Fix the line; the rest of the text is kept.";
         "TOML 1.0, toml.io";
-    PinUnknown = "pin-unknown", "error if a pin is lost because of it, otherwise warning or info":
+    PinUnknown = "pin-unknown", "error if a pin or a setting may be lost because of it, otherwise warning or info":
         "A key or a section of the pin document is unknown here.";
         "database/storefront has no db node `n4`";
-        "Name an existing member; the hint lists them.";
+        "Correct the name; the hint has the nearest one, or lists them.";
+        "pinnace's pin document";
+    PinShadowed = "pin-shadowed", "error if two names of one service get different images, otherwise warning or info":
+        "A pin has no effect, because another pin decides the image of all its services.";
+        "it is pinned twice, as `[service.shop_api]` and as `[service.api]`, with different images";
+        "Keep one pin for a service, or clear the stronger pin.";
         "pinnace's pin document";
     ReferenceSyntax = "reference-syntax", "error":
         "The image reference is malformed; the finding points at the mistake.";
@@ -290,9 +295,9 @@ codes! {
         "Press `R` to roll back instead, or pin another image.";
         "pgEdge control-plane: a database without an image of its own uses the manifest's";
     PinsCleared = "pins-cleared", "warning":
-        "The plan clears pins in force that the command did not name.";
-        "the plan clears 2 pins that the command does not name: image, node.n1";
-        "Add them to the pins to keep them, or acknowledge it.";
+        "The plan clears pins in force, and no `--unpin` names them.";
+        "the plan clears 2 pins: `image`, `[node.n1]`";
+        "Add them to the pins to keep them, or acknowledge it; `--unpin` clears a pin without this warning.";
         "pinnace's pins: a pin file replaces all pins of its group";
     Drifted = "drifted", "info":
         "The service does not run the image of its pin in force: another client, or the engine, changed it.";

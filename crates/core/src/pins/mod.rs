@@ -5,6 +5,7 @@
 
 mod database_spec_import;
 mod draft;
+mod edit_findings;
 mod effective;
 mod read;
 #[cfg(test)]
@@ -13,15 +14,16 @@ mod text_edits;
 
 pub use database_spec_import::{ImportError, PinImport, import, is_json};
 pub use draft::{rebase_draft, restore_draft, store_draft};
+pub(crate) use edit_findings::edit_findings;
 pub(crate) use effective::image_of_manifest;
 pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
 pub use read::read;
-pub use text_edits::{clear, set, template, with_place_for};
+pub use text_edits::{clear, pin, set, template, unpin, with_place_for};
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::finding::Code;
+use super::finding::{Code, Severity};
 use serde::{Deserialize, Serialize};
 
 use super::swarm::Service;
@@ -38,6 +40,21 @@ pub enum PinScope {
     Member(String),
     /// One service: `[service.api]`.
     Service(String),
+}
+
+impl PinScope {
+    /// Returns the pin as a document names it: `image`, `[node.n1]` or `[service.api]`.
+    pub(crate) fn written(&self) -> String {
+        let quoted = |name: &str| -> String {
+            let bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
+            if bare { name.to_owned() } else { toml::Value::from(name).to_string() }
+        };
+        match self {
+            Self::Group => "image".to_owned(),
+            Self::Member(name) => format!("[node.{}]", quoted(name)),
+            Self::Service(name) => format!("[service.{}]", quoted(name)),
+        }
+    }
 }
 
 impl std::fmt::Display for PinScope {
@@ -69,6 +86,10 @@ pub struct PinOptions {
 pub struct PinError {
     /// The byte range of that part.
     pub at: Range<usize>,
+    /// The line on which it begins, counted from 1.
+    pub line: usize,
+    /// An error, unless the document means the same without that part.
+    pub severity: Severity,
     /// The kind of mistake, as a finding code.
     pub code: Code,
     /// The problem in words.
@@ -150,6 +171,27 @@ pub fn keys_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     keys.extend([PinScope::Member(member), PinScope::Group]);
     keys.retain(|key| covers(key, group, service));
     keys
+}
+
+/// Returns the keys that are names of a service itself, strongest first. They are one pin: `shop_api` and `api` in a stack, and
+/// the service and its group if it is alone.
+pub(crate) fn names_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
+    let mut keys = keys_of(group, service);
+    keys.retain(|key| group.kind != GroupKind::Database || matches!(key, PinScope::Service(_)));
+    keys
+}
+
+/// Returns all keys that are the same pin as this one, strongest first.
+pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
+    let covered =
+        |key: &PinScope| world.members(group).filter(|service| covers(key, group, service)).collect::<Vec<_>>();
+    let mut names = match covered(key).as_slice() {
+        [service] => names_of(group, service),
+        _ => Vec::new(),
+    };
+    // In the stack `shop`, `shop_api` is also the short name of `shop_shop_api`.
+    names.retain(|name| name == key || covered(name).len() == 1);
+    if names.contains(key) { names } else { vec![key.clone()] }
 }
 
 /// Returns whether a pin gives a service this image: the texts are equal, or differ only by a digest that

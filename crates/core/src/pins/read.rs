@@ -3,12 +3,18 @@
 use std::ops::Range;
 
 use toml::Spanned;
-use toml::de::{DeTable, DeValue};
+use toml::de::{DeString, DeTable, DeValue};
 
 use super::{PinDoc, PinError, PinScope};
-use crate::finding::Code;
+use crate::finding::{Code, Severity};
+use crate::fuzzy::did_you_mean;
 use crate::shared_code::SharedSort as _;
 
+/// The keys at the top of a document.
+const KEYS: &[&str] =
+    &["image", "floating", "base", "contract", "postgres_version", "spock_version", "node", "service"];
+/// The keys in a section.
+const KEYS_IN_SECTION: &[&str] = &["image", "floating", "base", "contract"];
 /// The hint for an unknown key at the top of a document.
 const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating`, `base`, `contract`, `[node.NAME]` or `[service.NAME]`";
 /// The hint for an unknown key in a section.
@@ -27,6 +33,7 @@ pub fn read(text: &str) -> PinDoc {
         let at = error.span().unwrap_or(text.len()..text.len());
         doc.slip(at, Code::PinSyntax, error.message().trim().to_owned(), "");
     }
+    let mut unknown = Vec::new();
     for (key, value) in table.get_ref() {
         let name: &str = key.get_ref();
         match (name, value.get_ref()) {
@@ -37,15 +44,26 @@ pub fn read(text: &str) -> PinDoc {
             }
             ("node", DeValue::Table(members)) => doc.section(members, PinScope::Member),
             ("service", DeValue::Table(services)) => doc.section(services, PinScope::Service),
+            ("node" | "service", _) => {
+                let hint = format!("write `[{name}.NAME]`, and `image = \"…\"` below it");
+                doc.slip(key.span(), Code::PinSyntax, format!("`{name}` must be a section with a name"), &hint);
+            }
             _ => {
                 if !doc.field(&PinScope::Group, name, value) {
-                    let message = format!("`{name}` is not a known key");
-                    doc.slip(key.span(), Code::PinUnknown, message, KNOWN);
+                    unknown.push((key, value));
                 }
             }
         }
     }
+    for (key, value) in unknown {
+        doc.unknown(&PinScope::Group, key, value);
+    }
     doc.slips.shared_sort_by_key(|slip| slip.at.start);
+    let (mut line, mut counted) = (1, 0);
+    for slip in &mut doc.slips {
+        line += text.get(counted..slip.at.start).unwrap_or_default().matches('\n').count();
+        (slip.line, counted) = (line, slip.at.start);
+    }
     doc
 }
 
@@ -86,7 +104,30 @@ fn filled(text: &str) -> Option<String> {
 
 impl PinDoc {
     fn slip(&mut self, at: Range<usize>, code: Code, message: String, hint: &str) {
-        self.slips.push(PinError { at, code, message, hint: hint.to_owned() });
+        self.slips.push(PinError { at, line: 0, severity: Severity::Error, code, message, hint: hint.to_owned() });
+    }
+
+    /// Reports an unknown key, after the known ones beside it were read. It is an error if it may stand for something: it is
+    /// nearly a known key, or a section, or in the place of a pin.
+    fn unknown(&mut self, scope: &PinScope, key: &Spanned<DeString<'_>>, value: &Spanned<DeValue<'_>>) {
+        let name: &str = key.get_ref();
+        let (keys, hint, has_pin) = match scope {
+            PinScope::Group => (KEYS, KNOWN, !self.pins.is_empty()),
+            _ => (KEYS_IN_SECTION, KNOWN_IN_SECTION, self.pins.contains_key(scope)),
+        };
+        let is_section = match value.get_ref() {
+            DeValue::Array(items) => items.iter().any(|item| item.get_ref().is_table()),
+            other => other.is_table(),
+        };
+        let meant = did_you_mean(name, keys.iter().copied());
+        self.slips.push(PinError {
+            at: key.span(),
+            line: 0,
+            severity: if meant.is_some() || is_section || !has_pin { Severity::Error } else { Severity::Warning },
+            code: Code::PinUnknown,
+            message: format!("`{name}` is not a known {}", if is_section { "section" } else { "key" }),
+            hint: meant.unwrap_or_else(|| hint.to_owned()),
+        });
     }
 
     fn pin(&mut self, key: PinScope, image: &str, at: Range<usize>) {
@@ -109,12 +150,10 @@ impl PinDoc {
                 );
                 continue;
             };
-            for (field, value) in inner {
-                let name: &str = field.get_ref();
-                if !self.field(&key, name, value) {
-                    let message = format!("`{name}` is not a known key");
-                    self.slip(field.span(), Code::PinUnknown, message, KNOWN_IN_SECTION);
-                }
+            let unknown: Vec<_> =
+                inner.iter().filter(|(field, value)| !self.field(&key, field.get_ref(), value)).collect();
+            for (field, value) in unknown {
+                self.unknown(&key, field, value);
             }
         }
     }

@@ -92,6 +92,42 @@ fn editing_keeps_the_rest_of_the_text() {
 }
 
 #[test]
+fn an_edit_changes_one_pin_in_any_form_of_toml() {
+    let (n1, n2) = (PinScope::Member("n1".into()), PinScope::Member("n2".into()));
+    for (text, key) in [
+        ("# no line feed", &PinScope::Group),
+        ("postgres_version = '17.9'", &PinScope::Group),
+        ("node.n1.floating = true\n", &n1),
+        ("[node]\nn1.floating = true", &n1),
+        ("[node]\nn1 = { floating = true }\n", &n1),
+        ("node = { n1 = {} }\n", &n1),
+        ("[node.n1]\r\nfloating = true\r\n", &n1),
+    ] {
+        let doc = read(&set(text, key, "r/pg:9"));
+        assert_eq!((doc.slips, doc.pins), (Vec::new(), [(key.clone(), "r/pg:9".to_owned())].into()), "{text}");
+    }
+    let both = "node = { n1 = { image = 'r/pg:1' }, n2 = { image = 'r/pg:2' } }\n";
+    assert_eq!(read(&clear(both, &n1)).pins, [(n2, "r/pg:2".to_owned())].into());
+}
+
+#[test]
+fn an_unknown_key_is_an_error_if_it_may_stand_for_something() {
+    for (text, line, severity, hint) in [
+        ("[services.api]\nimage = 'a:1'", 1, Severity::Error, "did you mean `service`?"),
+        ("[service.api]\nImage = 'a:1'", 2, Severity::Error, "did you mean `image`?"),
+        ("image = 'a:1'\n\nflaoting = true", 3, Severity::Error, "did you mean `floating`?"),
+        ("image = 'a:1'\n[api]\nimage = 'a:2'", 2, Severity::Error, "use `image`"),
+        ("[[service]]\nimage = 'a:1'", 1, Severity::Error, "write `[service.NAME]`"),
+        ("[service.api]\ntag = '1'", 2, Severity::Error, "use `image`"),
+        ("[service.api]\nauthor = 'ann'\nimage = 'a:1'", 2, Severity::Warning, "use `image`"),
+    ] {
+        let slips = read(text).slips;
+        let [slip] = slips.as_slice() else { panic!("{text}: {slips:?}") };
+        assert!((slip.line, slip.severity) == (line, severity) && slip.hint.starts_with(hint), "{text}: {slip:?}");
+    }
+}
+
+#[test]
 fn the_template_pins_nothing() {
     let world = storefront();
     let text = template(&world, &GroupKey::parse("database/s").unwrap());

@@ -1,10 +1,33 @@
 //! Edits of pin documents as text: setting and clearing one pin, and the initial document of a group.
 
-use super::{PinScope, key_by, keys_of, read};
+use std::ops::Range;
+
+use super::{PinScope, key_by, keys_of, read, synonyms};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 use crate::world::World;
 
-/// Returns the document with this pin set; the rest of the text stays unchanged.
+/// Sets a pin in a document, under the name that it has there, and clears it under its other names. Returns that name.
+pub fn pin(text: &mut String, world: &World, group: &GroupKey, key: &PinScope, image: &str) -> PinScope {
+    let (doc, names) = (read(text), synonyms(world, group, key));
+    let pinned = names.iter().find(|name| doc.pins.contains_key(name));
+    let key = pinned.or_else(|| names.iter().find(|name| doc.headers.contains_key(name))).unwrap_or(key);
+    for other in names.iter().filter(|name| *name != key && doc.pins.contains_key(name)) {
+        *text = clear(text, other);
+    }
+    *text = set(text, key, image);
+    key.clone()
+}
+
+/// Clears a pin in a document under all its names, and returns these.
+pub fn unpin(text: &mut String, world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
+    let names = synonyms(world, group, key);
+    for name in &names {
+        *text = clear(text, name);
+    }
+    names
+}
+
+/// Returns the document with this key set; the rest of the text stays unchanged.
 pub fn set(text: &str, key: &PinScope, image: &str) -> String {
     let doc = read(text);
     let value = toml::Value::from(image).to_string();
@@ -12,22 +35,12 @@ pub fn set(text: &str, key: &PinScope, image: &str) -> String {
         return format!("{}{value}{}", &text[..at.start], &text[at.end..]);
     }
     if let Some(at) = doc.headers.get(key) {
-        let end = text[at.end..].find('\n').map_or(text.len(), |line| at.end + line + 1);
-        let gap = if text[..end].ends_with('\n') { "" } else { "\n" };
-        return format!("{}{gap}image = {value}\n{}", &text[..end], &text[end..]);
+        return set_in_section(text, at, &value);
     }
-    let name = |name: &str| -> String {
-        let bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
-        if bare { name.to_owned() } else { toml::Value::from(name).to_string() }
-    };
-    let section = match key {
-        PinScope::Group => {
-            let at = first_section(text);
-            return format!("{}image = {value}\n{}", &text[..at], &text[at..]);
-        }
-        PinScope::Member(member) => format!("[node.{}]", name(member)),
-        PinScope::Service(service) => format!("[service.{}]", name(service)),
-    };
+    if *key == PinScope::Group {
+        return with_line(text, first_section(text), &format!("image = {value}"));
+    }
+    let section = key.written();
     let gap = if text.is_empty() || text.ends_with("\n\n") {
         ""
     } else if text.ends_with('\n') {
@@ -36,6 +49,29 @@ pub fn set(text: &str, key: &PinScope, image: &str) -> String {
         "\n\n"
     };
     format!("{text}{gap}{section}\nimage = {value}\n")
+}
+
+/// Adds the image to a section that has none, in the form that the section has; `name` is the place of its name.
+fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
+    let start = text[..name.start].rfind('\n').map_or(0, |line| line + 1);
+    let (before, rest) = (&text[start..name.start], text[name.end..].trim_start());
+    let inline = rest.strip_prefix('=').and_then(|rest| rest.trim_start().strip_prefix('{'));
+    if let Some(inner) = inline {
+        let comma = if inner.trim_start().starts_with('}') { "" } else { "," };
+        return format!("{} image = {value}{comma}{inner}", &text[..text.len() - inner.len()]);
+    }
+    // A line below `node.n1.floating = true` would belong to the table around it, and pin the whole database.
+    if rest.starts_with('.') && !before.trim_start().starts_with('[') && !before.contains('{') {
+        return with_line(text, start, &format!("{}.image = {value}", &text[start..name.end]));
+    }
+    let end = text[name.end..].find('\n').map_or(text.len(), |line| name.end + line + 1);
+    with_line(text, end, &format!("image = {value}"))
+}
+
+/// Inserts a line at the start of another, or at the end of a text, whose last line may lack its line feed.
+fn with_line(text: &str, at: usize, line: &str) -> String {
+    let gap = if at == 0 || text[..at].ends_with('\n') { "" } else { "\n" };
+    format!("{}{gap}{line}\n{}", &text[..at], &text[at..])
 }
 
 /// Returns the byte offset of the first section, before which a top-level key must stand.
@@ -55,6 +91,10 @@ pub fn clear(text: &str, key: &PinScope) -> String {
     let doc = read(text);
     let Some(at) = doc.place.get(key) else { return text.to_owned() };
     let start = text[..at.start].rfind('\n').map_or(0, |line| line + 1);
+    // An inline table has more on its line than this pin, and a blank image is no pin.
+    if text[start..at.start].contains('{') {
+        return set(text, key, "");
+    }
     let end = text[at.end..].find('\n').map_or(text.len(), |line| at.end + line + 1);
     format!("{}{}", &text[..start], &text[end..])
 }

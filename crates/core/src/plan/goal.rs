@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::SpecEdit;
+use super::value_edit::counted;
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
+use crate::sanitize::clean;
 use crate::swarm::{AVAILABILITY, GroupKey, NODE_ROLE, Node, Service, WHOLE_NODE, member_of};
 
 /// The operator's request, from which a plan is made.
@@ -19,8 +21,8 @@ pub enum Goal {
         group: GroupKey,
         /// The edited document, in TOML.
         text: String,
-        /// The pins that the operator set: their services get these images, also if the pins are as before and another client
-        /// changed the services.
+        /// The pins that the operator named, to set or to clear them. The services of those that are set get these images, also
+        /// if the pins are as before and another client changed the services.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },
@@ -241,6 +243,31 @@ pub enum ReplicaTarget {
     Count(u64),
     /// The number that the service had before it was stopped, from the journal.
     Start,
+}
+
+impl ReplicaTarget {
+    /// Parses what an operator typed for a service that has `now` replicas: `5`, `+1`, `-1` or `start`. A difference becomes a
+    /// number here, so that a plan which is made again, or applied twice, does not add it twice.
+    ///
+    /// # Errors
+    /// A sentence for the operator, if the text is none of these or the number would be below 0.
+    pub fn read(text: &str, now: u64) -> Result<Self, String> {
+        let text = text.trim();
+        if text == "start" {
+            return Ok(Self::Start);
+        }
+        let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
+        // `parse` would take a second plus sign. The engine takes more than 32 bits, and no swarm could run them.
+        let number = digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+'));
+        let number = u64::from(number.ok_or_else(|| format!("`{}` is not a number of replicas", clean(text)))?);
+        Ok(Self::Count(match text.chars().next() {
+            Some('+') => now.saturating_add(number),
+            Some('-') => {
+                now.checked_sub(number).ok_or_else(|| format!("cannot remove {number} of {}", counted(now)))?
+            }
+            _ => number,
+        }))
+    }
 }
 
 /// The two resolutions of drift.

@@ -235,6 +235,7 @@ impl<'a> Planner<'a> {
             of_touched || placed.key.as_ref().is_none_or(changed)
         });
         self.findings.extend(relevant.map(|placed| placed.finding));
+        self.findings.extend(pins::edit_findings(self.group, &before, &after, set, self.world));
     }
 
     /// Calls the units of edited pins updates, unless each returns to an image that its service ran before: an upgrade is no

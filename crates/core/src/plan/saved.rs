@@ -66,6 +66,12 @@ impl SavedPlan {
         format!("{text}\n")
     }
 
+    /// Returns whether a text has the form of a saved plan, be it edited or of another format version.
+    pub fn is_one(text: &str) -> bool {
+        let value: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
+        ["v", "sum", "plan"].iter().all(|key| value.get(key).is_some())
+    }
+
     /// Parses the content of a file.
     ///
     /// # Errors

@@ -109,7 +109,7 @@ impl FooterInputPurpose {
             Self::ReasonFor(_) => ("reason ", "protected: type why, and press enter to continue"),
             // The footer's hint names the cluster.
             Self::ClusterName(_) => ("cluster ", ""),
-            Self::Replicas => ("replicas ", "press enter to plan this number; 0 stops the service"),
+            Self::Replicas => ("replicas ", "a number, +N or -N, then enter; 0 stops the service"),
             Self::LogFilter => {
                 ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr")
             }

@@ -147,9 +147,11 @@ fn an_action_is_planned_for_the_marked_services_and_not_for_the_row_under_the_cu
     assert_eq!(*scope, Scope::Service("shop_api".into()));
     let [Goal::Scale { replicas, .. }] = &opened(marks, "+")[..] else { panic!() };
     let wanted = [("shop_api".into(), ReplicaTarget::Count(5)), ("shop_web".into(), ReplicaTarget::Count(6))];
-    assert_eq!(*replicas, wanted.into());
+    assert_eq!(*replicas, wanted.clone().into());
     let [Goal::Scale { replicas, .. }] = &opened(marks, "# 3 enter")[..] else { panic!() };
     assert!(replicas.len() == 2 && replicas.values().all(|target| *target == ReplicaTarget::Count(3)), "{replicas:?}");
+    let [Goal::Scale { replicas, .. }] = &opened(marks, "# + 1 enter")[..] else { panic!() };
+    assert_eq!(*replicas, wanted.into(), "a difference counts from the number of each");
 }
 
 #[test]

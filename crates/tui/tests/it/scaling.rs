@@ -63,6 +63,17 @@ fn a_number_is_typed_and_checked() {
 }
 
 #[test]
+fn a_typed_difference_counts_from_the_number_on_the_screen() {
+    let mut state = scaled(120, 40, "shop_web", "# - 6 enter");
+    assert!(state.notice.as_ref().unwrap().text.contains("cannot remove 6 of 5 replicas"), "{:?}", state.notice);
+    assert!(state.screens.is_empty() && state.modal.is_some(), "the text stays");
+    press(&mut state, "ctrl-u + 2 enter");
+    assert_eq!(target(&state, "shop_web"), ReplicaTarget::Count(7));
+    press(&mut state, "# - 1 enter");
+    assert_eq!(target(&state, "shop_web"), ReplicaTarget::Count(6));
+}
+
+#[test]
 fn a_stopped_service_starts_and_what_has_no_number_says_so() {
     let mut state = scaled(120, 40, "shop_web", "");
     report(&mut state, "shop_web", |service| service.mode = ServiceMode::Replicated(0));

@@ -21,6 +21,24 @@ const IMAGES: &[Case] = &[
         fine: "[node.n1]\nimage = 'r.example:5000/a:1'\n",
         ..CASE
     },
+    Case { code: "pin-unknown", pins: "[nodes.n1]\nimage = 'r.example:5000/a:1'\n", ..CASE },
+    Case {
+        code: "pin-shadowed",
+        group: "shop",
+        pins: "[service.web]\nimage = 'r.example:5000/shop/web:1.31.0'\n[service.shop_web]\nimage = 'r.example:5000/shop/web:1.32.0'\n",
+        fine: "[service.shop_web]\nimage = 'r.example:5000/shop/web:1.32.0'\n",
+        ..CASE
+    },
+    Case {
+        code: "pins-cleared",
+        weight: "warning",
+        group: "shop",
+        before: &["apply shop --pin web=r.example:5000/shop/web:1.32.0 --ack --settle 0"],
+        pins: "# nothing\n",
+        fine: "[service.shop_web]\nimage = 'r.example:5000/shop/web:1.32.0'\n",
+        at: At::Plan,
+        ..CASE
+    },
     Case {
         code: "reference-syntax",
         pins: "image = 'r.example:5000/A/b:1'\n",

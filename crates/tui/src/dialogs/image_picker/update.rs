@@ -145,8 +145,7 @@ pub(crate) fn run(state: &mut State, action: Action) {
         let in_force = || in_force(&state.clusters[target.cluster], &target.group).to_owned();
         let edit = edits.entry((target.cluster, target.group.clone()));
         let (text, set) = edit.or_insert_with(|| (in_force(), BTreeSet::new()));
-        *text = pins::set(text, &target.key, &image);
-        set.insert(target.key.clone());
+        set.insert(pins::pin(text, &state.clusters[target.cluster].world, &target.group, &target.key, &image));
     }
     state.modal = None;
     let goals = edits.into_iter().map(|((cluster, group), (text, set))| (cluster, Goal::Pins { group, text, set }));

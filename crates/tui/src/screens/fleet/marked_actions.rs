@@ -195,21 +195,27 @@ fn roll_back(state: &mut State) {
     open_marked(state, goals);
 }
 
-/// Plans this number of replicas for each marked service.
-pub(crate) fn set_replicas(state: &mut State, count: u64) {
-    if let Ok(goals) = scaled(state, |_| ReplicaTarget::Count(count)) {
+/// Plans the typed number or difference for each marked service, and closes its line; an error if it does not fit one of them.
+pub(crate) fn set_replicas(state: &mut State, text: &str) -> Result<(), String> {
+    let goals = match scaled(state, |now| ReplicaTarget::read(text, now)) {
+        Err(Unavailable::Obstacle(why)) => return Err(why),
+        goals => goals,
+    };
+    state.modal = None;
+    if let Ok(goals) = goals {
         open_marked(state, goals);
     }
+    Ok(())
 }
 
 /// Returns the goal for each group of the marked services.
 fn goals(state: &State, action: Action) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
     match action {
         Action::ScaleUp => scaled(state, |now| match now {
-            0 => ReplicaTarget::Start,
-            _ => ReplicaTarget::Count(now.saturating_add(1)),
+            0 => Ok(ReplicaTarget::Start),
+            _ => Ok(ReplicaTarget::Count(now.saturating_add(1))),
         }),
-        Action::ScaleDown => scaled(state, |now| ReplicaTarget::Count(now.saturating_sub(1))),
+        Action::ScaleDown => scaled(state, |now| Ok(ReplicaTarget::Count(now.saturating_sub(1)))),
         Action::ToPin | Action::AcceptDrift => {
             let how = if action == Action::ToPin { DriftResolution::Back } else { DriftResolution::Accept };
             let is_wanted = |cluster, service: &Service| has_drifted(state, cluster, &service.id);
@@ -244,7 +250,10 @@ fn of_groups(
 }
 
 /// Returns the goals that set the replicas of the marked services, by the number that each has now.
-fn scaled(state: &State, target: impl Fn(u64) -> ReplicaTarget) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
+fn scaled(
+    state: &State,
+    target: impl Fn(u64) -> Result<ReplicaTarget, String>,
+) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
     let mut goals = Vec::new();
     for ((cluster, group), services) in marks::by_group(state) {
         let mut replicas = BTreeMap::new();
@@ -252,7 +261,8 @@ fn scaled(state: &State, target: impl Fn(u64) -> ReplicaTarget) -> Result<Vec<(C
             let ServiceMode::Replicated(now) = service.mode else {
                 return Err(cannot_scale(service));
             };
-            replicas.insert(service.name.clone(), target(now));
+            let refused = |why| Unavailable::Obstacle(format!("{}: {why}", clean(&service.name)));
+            replicas.insert(service.name.clone(), target(now).map_err(refused)?);
         }
         goals.push((cluster, Goal::Scale { group, replicas }));
     }

@@ -12,7 +12,6 @@ use crate::selection::Selection;
 use crate::state::{Screen, State};
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Goal, ReplicaTarget, forbids_scaling};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, ServiceMode};
 
 use super::update::open;
@@ -98,24 +97,30 @@ pub(crate) fn run(state: &mut State, action: Action) {
     set(state, service, target);
 }
 
-/// Plans the typed number, and closes its line; a text that is no number stays.
+/// Plans the typed number or difference, and closes its line; a text that gives no number stays.
 pub(crate) fn take_number(state: &mut State, text: &str) {
-    // The engine takes more, and no swarm could run them.
-    let Ok(count) = text.trim().parse::<u32>().map(u64::from) else {
-        return state.say(Severity::Warning, format!("`{}` is not a number of replicas", clean(text)), "");
-    };
-    let asked = state.modal.take();
     // A service that vanished meanwhile would leave its number to the next one in the list.
-    if matches!(asked, Some(Dialog::FooterInput(input)) if input.services != targets(state)) {
+    if matches!(&state.modal, Some(Dialog::FooterInput(input)) if input.services != targets(state)) {
+        state.modal = None;
         let hint = "look at the selection, and type the number again";
         return state.say(Severity::Warning, "not planned: the selected services changed meanwhile", hint);
     }
+    if let Err(why) = plan_number(state, text) {
+        state.say(Severity::Warning, why, "");
+    }
+}
+
+fn plan_number(state: &mut State, text: &str) -> Result<(), String> {
     if has_marks(state) {
-        return set_replicas(state, count);
+        return set_replicas(state, text);
     }
-    if let Ok(service) = selected(state) {
-        set(state, service, ReplicaTarget::Count(count));
+    let service = selected(state).ok();
+    let target = service.as_ref().map(|service| ReplicaTarget::read(text, service.replicas)).transpose()?;
+    state.modal = None;
+    if let Some((service, target)) = service.zip(target) {
+        set(state, service, target);
     }
+    Ok(())
 }
 
 fn set(state: &mut State, service: ScalableService, target: ReplicaTarget) {

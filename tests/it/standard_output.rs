@@ -1,0 +1,113 @@
+//! Standard output that cannot be written, with the built program on a simulated swarm.
+
+use std::fs::File;
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use swarm_sim::{Scenario, ServerKind, Sim, listen_unix, outside};
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+
+const WORLD: &str = r#"
+[[node]]
+name = "m1"
+manager = true
+[[registry]]
+name = "r.example:5000"
+[[image]]
+ref = "r.example:5000/app:1"
+[[service]]
+image = "r.example:5000/app:1"
+each = [{ name = "shop_a", stack = "shop", replicas = 3 }, { name = "shop_b", stack = "shop", replicas = 3 }]
+"#;
+
+/// A home folder with the socket of a simulated swarm.
+struct Machine {
+    sim: Arc<Sim>,
+    home: TempDir,
+    _runtime: Runtime,
+}
+
+impl Machine {
+    fn start() -> Self {
+        let (runtime, home) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
+        let sim = runtime.block_on(async {
+            let sim = Sim::start(Scenario::read(WORLD).unwrap().world(outside()).unwrap().0, 1.0);
+            listen_unix(Arc::clone(&sim), ServerKind::Engine(None), &home.path().join("engine")).unwrap();
+            sim
+        });
+        Self { sim, home, _runtime: runtime }
+    }
+
+    /// Runs a line of the shell, in which `$0` is the program; returns exit code and standard error.
+    fn run(&self, line: &str, stdout: impl Into<Stdio>) -> (Option<i32>, String) {
+        let home = self.home.path();
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", line, env!("CARGO_BIN_EXE_pinnace")]).current_dir(home).env_clear().env("HOME", home);
+        shell.env("DOCKER_HOST", format!("unix://{}", home.join("engine").display()));
+        let ended = shell.stdin(Stdio::null()).stdout(stdout).output().unwrap();
+        (ended.status.code(), String::from_utf8_lossy(&ended.stderr).into_owned())
+    }
+
+    fn replicas(&self) -> [Option<u64>; 2] {
+        ["shop_a", "shop_b"].map(|name| {
+            self.sim
+                .with(|world| world.find_service(name).unwrap().spec.value["Mode"]["Replicated"]["Replicas"].as_u64())
+        })
+    }
+}
+
+fn full_disk() -> File {
+    File::options().write(true).open("/dev/full").unwrap()
+}
+
+fn closed_pipe() -> std::io::PipeWriter {
+    std::io::pipe().unwrap().1
+}
+
+#[test]
+fn a_failed_write_is_an_error_and_a_closed_pipe_is_none() {
+    let machine = Machine::start();
+    // The timeline needs something to print.
+    assert_eq!(machine.run("$0 scale shop_a=2 --settle 0", Stdio::null()).0, Some(0));
+    for verb in [
+        "status",
+        "status --json",
+        "status --all",
+        "history --json",
+        "events",
+        "events --follow",
+        "events --all --follow",
+        "scale shop_a=1 --dry-run",
+        "keys",
+        "config path",
+        "completions bash",
+        "man",
+        "--help",
+        "apply --help",
+        "--version",
+    ] {
+        let line = format!("$0 {verb}");
+        let (code, said) = machine.run(&line, full_disk());
+        let told = said.matches("cannot write to standard output: No space left").count();
+        assert_eq!((code, told), (Some(6), 1), "{verb}: {said}");
+        assert_eq!(machine.run(&line, closed_pipe()), (Some(0), String::new()), "{verb}");
+    }
+    assert_eq!(machine.run("$0 status", File::open("/dev/null").unwrap()).0, Some(6), "not open for writing");
+    let (code, said) = machine.run("$0 sim --socket other --services 1", full_disk());
+    assert!(code == Some(2) && said.contains("cannot write to standard output"), "{said}");
+}
+
+#[test]
+fn a_change_runs_to_its_end_without_its_output() {
+    let machine = Machine::start();
+    let scale = "$0 scale shop_a=-1 shop_b=-1 --settle 0";
+    let (code, said) = machine.run(scale, full_disk());
+    assert!(code == Some(6) && said.contains("ran without its output: done"), "{said}");
+    assert_eq!(machine.replicas(), [Some(2); 2]);
+    assert_eq!(machine.run(scale, closed_pipe()), (Some(0), String::new()));
+    assert_eq!(machine.replicas(), [Some(1); 2]);
+    let (code, said) = machine.run(&format!("ulimit -f 0; {scale} >log"), Stdio::null());
+    assert!(code == Some(6) && said.contains("File too large"), "{code:?}: {said}");
+    assert_eq!(machine.replicas(), [Some(0); 2]);
+}
