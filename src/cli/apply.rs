@@ -16,7 +16,7 @@ use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, ExecutionPolicy, OnFailure as Rule, OperatorCommand, Progress, SentCommand,
     UnitProgress, UnitStep,
 };
-use pinnace_core::finding::Severity;
+use pinnace_core::finding::{Code, Severity};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{Consent, Goal, PlanDraft, RedeployImage, RollbackChoice, Scope, plural};
 use pinnace_core::plan::{Plan, PlanKind, Unit, UnitAction, UnitObject};
@@ -145,6 +145,14 @@ fn obstacle(out: &Out, draft: &PlanDraft, how: &SharedApplyArgs) -> Option<Exit>
     let hint = match plan.unchecked().next() {
         _ if errors => "read the errors: each names what to do first",
         Some(_) if !how.ack.unverified => "it ran here before: add `--unverified` to roll back without its registry",
+        _ if !how.step
+            && plan
+                .findings
+                .iter()
+                .any(|found| found.is(Code::RolesUnknown) && found.severity == Severity::Warning) =>
+        {
+            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each member"
+        }
         _ => "read the warnings; add `--ack` to acknowledge them",
     };
     out.failure(&format!("not started: {why}"), hint);

@@ -30,6 +30,8 @@ use super::help;
 use super::node::NodeVerb;
 use super::plan_goal::DriftChoice;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
+use pinnace_core::finding::Code;
+use pinnace_core::plan::GUESSES;
 
 /// Console for Docker Swarm images: pin, plan, apply, watch, roll back
 #[derive(Debug, Parser)]
@@ -79,6 +81,12 @@ pub struct PlanArgs {
     /// Start new tasks before old ones stop, where no writable mount and no host port forbids it; this changes the services' update policy permanently
     #[arg(long)]
     pub start_first: bool,
+    /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently
+    #[arg(long, conflicts_with = "start_first")]
+    pub stop_first: bool,
+    /// Override an error that rests on a guess from names; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name))]
+    pub allow: Vec<String>,
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
@@ -94,7 +102,12 @@ impl PinEditArgs {
 impl PlanArgs {
     /// Returns whether an option was given.
     pub fn is_some(&self) -> bool {
-        self.send_credentials || self.keep_credentials || self.start_first || !self.order.is_empty()
+        self.send_credentials
+            || self.keep_credentials
+            || self.start_first
+            || self.stop_first
+            || !self.order.is_empty()
+            || !self.allow.is_empty()
     }
 }
 

@@ -195,6 +195,8 @@ impl Out {
     pub fn plan(&self, plan: &Plan) {
         let active = plan.active().count();
         self.line(&format!("plan {} · {} · {}", plan.id, plan.group, super::apply::counted(active, "unit")));
+        let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
+        self.findings(&first);
         let mut rows = Vec::new();
         for (at, unit) in plan.units.iter().enumerate() {
             let to = match unit.value_edit() {
@@ -229,7 +231,7 @@ impl Out {
         for (at, unit) in plan.units.iter().enumerate().filter(|(_, unit)| !unit.notes.is_empty()) {
             self.line(&format!("{:>3}  {}", at + 1, clean(&unit.notes.join(" · "))));
         }
-        self.findings(&plan.findings);
+        self.findings(&others);
     }
 }
 

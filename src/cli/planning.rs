@@ -119,7 +119,11 @@ fn manner(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOption
         (_, true) => CredentialPolicy::Stored,
         _ => CredentialPolicy::Auto,
     };
-    let replacing = if ways.start_first { UpdateOrderOption::StartFirst } else { UpdateOrderOption::AsItIs };
+    let replacing = match (ways.start_first, ways.stop_first) {
+        (true, _) => UpdateOrderOption::StartFirst,
+        (_, true) => UpdateOrderOption::StopFirst,
+        _ => UpdateOrderOption::AsItIs,
+    };
     let mut order = Vec::new();
     for name in &ways.order {
         let names = || world.members(group).map(|service| service.name.clone()).collect::<Vec<_>>().join(", ");
@@ -127,5 +131,5 @@ fn manner(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOption
         let scope = selector::scope(world, group, name).ok_or_else(none)?;
         order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }
-    Ok(PlanOptions { sending, replacing, order })
+    Ok(PlanOptions { sending, replacing, order, allow: ways.allow.iter().cloned().collect() })
 }

@@ -17,7 +17,7 @@ pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> 
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let goal = goal(&world, &args.replicas)?;
-    let ways = PlanArgs { order: args.order.clone(), ..PlanArgs::default() };
+    let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };
     let planned = PlanWithInput::up(&session, &mut world, goal, &ways).await?;
     if args.dry_run || args.out.is_some() {
         return planned.show(&session, args.out.as_deref(), args.json);

@@ -53,7 +53,12 @@ fn fault(sim: &Sim, given: Value) {
 
 fn to_two() -> Vec<SpecEdit> {
     let image = |tag: &str| Some(json!(format!("r.example:5000/app:{tag}")));
-    vec![SpecEdit { path: "/TaskTemplate/ContainerSpec/Image".to_owned(), before: image("1"), after: image("2") }]
+    vec![SpecEdit {
+        path: "/TaskTemplate/ContainerSpec/Image".to_owned(),
+        before: image("1"),
+        after: image("2"),
+        kept: false,
+    }]
 }
 
 #[tokio::test(start_paused = true)]

@@ -166,7 +166,7 @@ async fn a_change_and_its_way_back() {
     let places = revision.service.places.clone();
     assert_eq!(places.platforms.path, "/TaskTemplate/Placement");
     let platforms = json!({"Platforms": [{"Architecture": "amd64", "OS": "linux"}]});
-    let edit = |path: &str, before, after| SpecEdit { path: path.to_owned(), before, after: Some(after) };
+    let edit = |path: &str, before, after| SpecEdit { path: path.to_owned(), before, after: Some(after), kept: false };
     let edits = [
         edit("/TaskTemplate/Placement", None, platforms),
         edit("/TaskTemplate/ForceUpdate", places.force.value.clone(), json!(7)),

@@ -57,6 +57,8 @@ actions! {
     Apply, "apply", "apply", "Applies the plan.";
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts rollback images that no registry confirms: they ran here before.";
+    StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
+    Override, "override", "override", "Allows an error that rests on a guess from names, or takes that back; the reason of the change records it.";
     StepMode, "step-mode", "pause per unit", "Switches between pauses after each unit and no pauses.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this unit after the next one.";
     MoveUnitUp, "move-unit-up", "move up", "Moves this unit before the previous one.";

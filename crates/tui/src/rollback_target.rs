@@ -46,6 +46,8 @@ pub struct SelectedRollback {
     /// Set if the service has no rollback target of its own and other images to choose from: none is proven to have run, or the
     /// last change already rolled back.
     pub(crate) is_choice: bool,
+    /// Set if the service has not run well since an edit of more than its image.
+    pub(crate) has_other_edit: bool,
     summary: Option<RollbackTargetSummary>,
 }
 
@@ -75,11 +77,13 @@ fn search(state: &State, (one, group, service): (&ClusterState, GroupKey, &Servi
         TargetSearch::Found(target) => Some(summary(state.now, (one, &group, service), target)),
         _ => None,
     };
+    let has_other_edit = one.world.other_edit(service).is_some();
     SelectedRollback {
         cluster: Selection::of(state).cluster,
         service: service.id.clone(),
         at: state.now,
-        is_choice: has_none && had_others(&one.world, &group, service, state.now),
+        is_choice: has_none && !has_other_edit && had_others(&one.world, &group, service, state.now),
+        has_other_edit,
         search,
         summary,
     }

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::SharedApplyArgs;
+use pinnace_core::finding::Code;
+use pinnace_core::plan::GUESSES;
 
 /// The arguments of `scale`.
 #[derive(Clone, Debug, Args)]
@@ -23,6 +25,9 @@ pub struct ScaleArgs {
     /// Scale the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',', help_heading = "Plan")]
     pub order: Vec<String>,
+    /// Override an error that rests on a guess from names; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name), help_heading = "Plan")]
+    pub allow: Vec<String>,
     /// Options for applying the plan
     #[command(flatten)]
     pub apply: SharedApplyArgs,

@@ -1,5 +1,6 @@
 //! Rollouts in the lab: the shared rows, and services deployed by the `docker` command line without pinnace.
 
+mod harm;
 pub mod rows;
 
 use std::collections::{BTreeMap, BTreeSet};

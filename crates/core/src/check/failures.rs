@@ -5,7 +5,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{evidence, failed_here};
 use crate::image::same;
 use crate::name_list::join_names;
-use crate::swarm::{GroupKey, GroupKind, HealthState, Service, has_crashed, member_of};
+use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task, has_crashed, member_of};
 use crate::world::World;
 
 /// The most services that a message names.
@@ -72,8 +72,11 @@ fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -
 /// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,
 /// such as for a missing folder, or cannot get the image, never started one.
 fn is_to_blame(world: &World, service: &Service) -> bool {
-    let mut tasks = world.tasks(&service.id).iter().filter(|task| same(&task.image, service.image()));
-    tasks.any(|task| has_crashed(service, task) && !task.was_refused_by_its_node())
+    let crashed = |task: &&Task| {
+        same(&task.image, service.image()) && has_crashed(service, task) && !task.was_refused_by_its_node()
+    };
+    let now = world.heard.unwrap_or_default();
+    !world.without_other_edits(&service.id, world.tasks(&service.id), now, crashed).is_empty()
 }
 
 /// Names a service for the operator of a group: `n2`, or `n2 of database/storefront` in another group.

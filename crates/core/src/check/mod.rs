@@ -1,5 +1,6 @@
 //! Checks: findings about a pin document and the images it names, each with its position in the text.
 
+pub(crate) mod database_order;
 mod failures;
 pub mod image_check_input;
 mod image_content;

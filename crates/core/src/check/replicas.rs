@@ -10,8 +10,8 @@ use crate::image::short;
 use crate::sanitize::clean;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{
-    COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskState,
-    UpdateState, admits, database_storage, is_postgres,
+    COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
+    TaskState, UpdateState, admits, is_postgres, shared_database,
 };
 use crate::time::Time;
 use crate::world::World;
@@ -93,9 +93,9 @@ fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
     wanted.peek().is_some() && wanted.all(is_done)
 }
 
-/// Returns an error if more than one task would write to the same database: nothing allows that.
+/// Returns an error if more than one task would write to the same database.
 pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
-    let holds = database_storage(service).filter(|_| to > 1)?;
+    let holds = shared_database(service, TaskPair::Replicas).filter(|_| to > 1)?;
     let message = format!("{holds}: two database servers on one data directory destroy it");
     let hint = "keep it at 1; for more servers add replicas that have their own data, as the database's tool does";
     Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))
@@ -103,10 +103,11 @@ pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
 
 /// Warns about new tasks that write to the same mounts as the present ones.
 fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
-    if to <= from.max(1) || database_storage(service).is_some() {
+    if to <= from.max(1) || shared_database(service, TaskPair::Replicas).is_some() {
         return None;
     }
-    let mounts: Vec<String> = service.storage.iter().map(|mount| format!("`{}`", clean(&mount.source))).collect();
+    let shared = service.storage.iter().filter(|mount| mount.is_shared_by(TaskPair::Replicas));
+    let mounts: Vec<String> = shared.map(|mount| format!("`{}`", clean(&mount.source))).collect();
     let first = mounts.first()?;
     let more = if mounts.len() > 1 { format!(" and {} more", mounts.len() - 1) } else { String::new() };
     let message =

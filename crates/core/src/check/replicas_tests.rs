@@ -38,7 +38,7 @@ fn with_mount(target: &'static str) -> impl Fn(&mut Service) {
 #[test]
 fn what_another_number_means_for_each_service() {
     let label = |key: &'static str| move |service: &mut Service| drop(service.labels.insert(key.into(), "true".into()));
-    for (service, from, to, wanted) in [
+    let cases = vec![
         (web(|_| ()), 1, 5, vec![]),
         (web(member), 1, 2, vec!["error database-replicas"]),
         (web(member), 3, 2, vec!["error database-replicas"]),
@@ -52,7 +52,8 @@ fn what_another_number_means_for_each_service() {
         (web(with_mount("/srv")), 5, 2, vec![]),
         (web(label("sablier.enable")), 1, 2, vec!["info will-be-overwritten"]),
         (web(label("traefik.enable")), 1, 2, vec![]),
-    ] {
+    ];
+    for (service, from, to, wanted) in cases {
         assert_eq!(told(&service, from, to), wanted, "{from} to {to}: {:?} {:?}", service.labels, service.storage);
     }
 }

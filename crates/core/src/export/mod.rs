@@ -237,6 +237,9 @@ pub fn docker_command(unit: &Unit) -> String {
     }
     match unit.replicas() {
         Some((_, to)) => format!("docker service scale {}", quoted(&format!("{}={to}", unit.service))),
+        None if unit.stops_first() => {
+            update(&unit.to.image, &unit.service).replacen("--image", "--update-order stop-first --image", 1)
+        }
         None => update(&unit.to.image, &unit.service),
     }
 }

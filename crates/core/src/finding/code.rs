@@ -280,10 +280,15 @@ codes! {
         "Change its placement constraints, or which nodes take tasks.";
         "Docker Engine API: only a replicated service has `Replicas`";
     DatabaseReplicas = "database-replicas", "error":
-        "More than one task would write to the same database. Nothing overrides this.";
+        "More than one task would write to the same database. A volume for each slot (`{{.Task.Slot}}`) is not shared. `--allow` overrides this, except for pgEdge instances.";
         "it is a PostgreSQL instance of db node n1: two database servers on one data directory destroy it";
         "Keep it at 1; for more servers add replicas that have their own data.";
         "PostgreSQL documentation, \"Creating a Database Cluster\"; pgEdge control plane: one task for each instance";
+    DatabaseStartFirst = "database-start-first", "error; warning if only Docker's automatic rollback has that order":
+        "The update order of a database is start-first: the new server would start on the data directory of the old one. That holds for a volume for each slot too, because the new task has the same slot. `--allow` overrides this, except for pgEdge instances.";
+        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers would run on one data directory";
+        "Press `f` in the plan, or add `--stop-first`; and set `order: stop-first` in the stack file.";
+        "Dokploy/dokploy issue 4560; confirmed on Docker Engine 28.5.2";
     SharedStorage = "shared-storage", "warning":
         "The tasks write to bind mounts or named volumes: a new task shares them with the present ones, or finds those of its own node.";
         "its tasks write to `/srv/uploads`: new ones write to the same data, or to that of another node";
@@ -316,6 +321,16 @@ codes! {
         "nothing to do: no earlier image is known to have run well in shop_api";
         "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
+    OtherEdit = "other-edit", "warning":
+        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it. pinnace changes images only, so new tasks would have that edit too.";
+        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost it its 1 running task";
+        "Undo that edit. `docker service rollback` does it as long as no other update has followed.";
+        "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
+    NotTheImage = "not-the-image", "warning":
+        "A rollback would replace tasks that run well with the same image and template as those that fail or are missing.";
+        "1.1.0 runs well in 1 task, so the image may not be the cause; this plan replaces it too";
+        "Find the cause first: a node, or something that the service needs at its start.";
+        "the engine's tasks";
     FailedHere = "failed-here", "warning":
         "This image failed here before.";
         "2.9 failed here before";
@@ -341,8 +356,8 @@ codes! {
         "goes back to another repository: ghcr.io/acme/web instead of ghcr.io/acme/web-next (known from change 0199aa02 by root)";
         "Make sure that this repository is meant: `i` shows the image.";
         "pinnace's rollbacks: another repository may be anybody's";
-    RolesUnknown = "roles-unknown", "info":
-        "Several instances of a database restart one after another, and it is not known which one is the primary.";
+    RolesUnknown = "roles-unknown", "warning in a stack; info for a pgEdge database":
+        "Several members of a database restart one after another. pinnace does not know which one is the primary, or whether a replica has caught up.";
         "the primary instance is not known";
         "Put the primary last in the plan (`shift-down`, `--order`) and pause after each unit (`--step`), or label its service `pinnace.role=primary` once, the others `replica`.";
         "the Docker Engine does not know the roles of a database's instances";

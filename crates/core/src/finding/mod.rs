@@ -50,6 +50,19 @@ pub struct Finding {
     /// error of the pin document, for all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,
+    /// Set in a plan on an error that rests on a guess from names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guess: Option<Guess>,
+}
+
+/// The state of an error that the operator may override.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Guess {
+    /// It blocks until it is allowed.
+    Blocks,
+    /// It was allowed, and is a warning that needs no further acknowledgement.
+    Allowed,
 }
 
 impl Finding {
@@ -62,6 +75,7 @@ impl Finding {
             message: message.into(),
             hint: String::new(),
             services: Vec::new(),
+            guess: None,
         }
     }
 
@@ -83,6 +97,11 @@ impl Finding {
     pub fn is(&self, code: Code) -> bool {
         self.code == code.name()
     }
+
+    /// Returns whether a plan shows it above its services: it questions the plan as a whole.
+    pub fn leads(&self) -> bool {
+        self.is(Code::OtherEdit) || self.is(Code::NotTheImage)
+    }
 }
 
 impl fmt::Display for Finding {
@@ -95,7 +114,8 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Merges findings that differ only in their subject, and sorts them: by severity, then by code and subject.
+/// Merges findings that differ only in their subject, and sorts them: by severity, those that lead first, then by code
+/// and subject.
 pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
     let mut all: Vec<Merged> = Vec::new();
     let mut places = BTreeMap::new();
@@ -108,7 +128,9 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
         }
     }
     let mut all: Vec<Finding> = all.into_iter().map(|one| one.finding).collect();
-    all.shared_sort_by(|a, b| (a.severity, &a.code, &a.subject).cmp(&(b.severity, &b.code, &b.subject)));
+    all.shared_sort_by(|a, b| {
+        (a.severity, !a.leads(), &a.code, &a.subject).cmp(&(b.severity, !b.leads(), &b.code, &b.subject))
+    });
     all
 }
 

@@ -67,7 +67,8 @@ impl HistorySample {
     pub fn change(&mut self, hours_ago: i64, to: &str, state: UnitState, platforms: Option<&str>) {
         self.seq += 1;
         let (from, change) = (self.service.image().to_owned(), format!("change-{}", self.seq));
-        let edit = |path: &str, before, after| SpecEdit { path: path.to_owned(), before, after: Some(after) };
+        let edit =
+            |path: &str, before, after| SpecEdit { path: path.to_owned(), before, after: Some(after), kept: false };
         let mut edits = vec![edit("/TaskTemplate/ContainerSpec/Image", Some(from.as_str().into()), to.into())];
         let value = |text: &str| serde_json::json!([{ "OS": text }]);
         if let Some(after) = platforms {

@@ -47,7 +47,7 @@ pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'
 }
 
 /// Describes edits in one line, the number of replicas first.
-pub(super) fn describe_edits(edits: &[SpecDifference]) -> String {
+pub fn describe_edits(edits: &[SpecDifference]) -> String {
     let (replicas, others): (Vec<_>, Vec<_>) = edits.iter().partition(|edit| edit.path == REPLICAS);
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::finding::Code;
 use crate::image::same;
 use crate::journal::{ChangeState, UnitState};
 use crate::plan::Unit;
@@ -119,12 +120,14 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
     let now = world.heard.unwrap_or_default();
     let tasks = || world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
     let mut runs: Vec<ProvenRun> = Vec::new();
-    let broke = |task: &&Task| task.failed() && !task.lacked_its_image();
-    let mut failed: Vec<Option<Time>> = tasks().filter(broke).map(|task| task.since.or(task.created)).collect();
+    let failures = world.image_failures(&service.id, world.tasks(&service.id), now).into_iter();
+    let mut failed: Vec<Option<Time>> =
+        failures.filter(|task| same(image, &task.image)).map(|task| task.since.or(task.created)).collect();
     let mut missing: Vec<Option<Time>> =
         tasks().filter(|task| task.lacked_its_image()).map(|task| task.since).collect();
     // The engine forgets failed tasks, five a slot.
-    failed.extend(world.memory().last_failure(&service.id, image).map(Some));
+    let remembered = world.memory().last_failure(&service.id, image);
+    failed.extend(remembered.filter(|_| !came_despite_edit(world, group, service, image)).map(Some));
     let is_current = same(image, service.image());
     for task in tasks() {
         let Some(length) = run_time(task, service, now) else { continue };
@@ -169,6 +172,14 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
         (found.verdict, found.in_sibling) = (RunVerdict::Ran, true);
     }
     found
+}
+
+/// Returns whether the newest change to an image was applied despite a warning about another edit. Failures may have been
+/// remembered before its record was read.
+fn came_despite_edit(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
+    let mut plans = world.history(group).newest_first().filter_map(|entry| Some(&entry.record.as_ref()?.plan));
+    let is_to_it = |unit: &Unit| unit.service_id == service.id && unit.edits_image() && same(image, &unit.to.image);
+    plans.find(|plan| plan.units.iter().any(is_to_it)).is_some_and(|plan| plan.finds(Code::OtherEdit, &service.name))
 }
 
 /// Returns whether another instance of the same database runs the image well: all of them run the same program on copies
@@ -247,7 +258,8 @@ fn journal_says(
     text: &str,
 ) -> Option<(JournalVerdict, Option<Time>)> {
     let outcomes = world.history(group).newest_first().filter_map(|entry| {
-        let units = &entry.record.as_ref()?.plan.units;
+        let plan = &entry.record.as_ref()?.plan;
+        let units = &plan.units;
         // Another number of replicas says nothing about the image: a new task may fail for lack of room.
         let is_of = |unit: &Unit| unit.service_id == service.id && unit.edits_image() && same(text, &unit.to.image);
         let at = units.iter().position(is_of)?;
@@ -268,6 +280,7 @@ fn journal_says(
         let verdict = match (entry.unit_state(at), change) {
             (UnitState::Done, _) if tasks == 0 => return None,
             (UnitState::Done, _) => JournalVerdict::Ran,
+            _ if plan.finds(Code::OtherEdit, &service.name) => return None,
             (UnitState::Failed | UnitState::RolledBack, ChangeState::Failed) if !is_last => return None,
             // Of a change that the operator took back or left in part, a unit can have failed on its way back.
             (UnitState::Failed | UnitState::RolledBack, ChangeState::Failed)

@@ -22,6 +22,7 @@ mod timeline;
 
 pub use candidates::{CHANGES, RollbackCandidate, earlier, had_others, known, queries, wants_of};
 pub(crate) use deploy_origin::deploy_origin;
+pub use edit_description::describe_edits;
 pub use evidence::{ImageEvidence, RunVerdict, evidence, failed_here};
 pub(crate) use evidence::{did_run, last_healthy, ran_here, run_time};
 pub use external_event_detection::{EventSearch, external_events, search_events};

@@ -166,7 +166,7 @@ pub fn steps<'a>(
 
 /// Returns the fields with a unit's edits reverted.
 pub(super) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
-    edited(now, edits, image, |edit| edit.before.as_ref())
+    edited(now, edits, image, |edit| if edit.kept { edit.after.as_ref() } else { edit.before.as_ref() })
 }
 
 /// Returns the fields with a unit's edits applied.

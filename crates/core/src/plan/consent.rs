@@ -18,10 +18,12 @@ impl Plan {
         self.active().map(|(_, unit)| unit).filter(|unit| unit.unchecked.is_some())
     }
 
-    /// Counts the warnings to acknowledge. Images that could not be verified are not counted: they need a
-    /// separate acknowledgement.
+    /// Counts the warnings to acknowledge. Images that could not be verified and errors that were allowed are not
+    /// counted: they have acknowledgements of their own.
     pub fn warnings(&self) -> usize {
-        let counts = |finding: &&Finding| finding.severity == Severity::Warning && !finding.is(Code::NotVerified);
+        let counts = |finding: &&Finding| {
+            finding.severity == Severity::Warning && !finding.is(Code::NotVerified) && finding.guess.is_none()
+        };
         self.findings.iter().filter(counts).count()
     }
 }

@@ -17,6 +17,7 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
             path: IMAGE.to_owned(),
             before: Some(now.image.as_str().into()),
             after: Some(target.image.as_str().into()),
+            kept: false,
         });
     }
     edits.extend(platforms(&now.platforms, &target.platforms));
@@ -25,12 +26,18 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
             path: now.force.path.clone(),
             before: now.force.value.clone(),
             after: target.force.value.clone(),
+            kept: false,
         });
     }
     if let (Some(now), Some(target)) = (&now.update, &target.update)
         && now.value != target.value
     {
-        edits.push(SpecEdit { path: now.path.clone(), before: now.value.clone(), after: target.value.clone() });
+        edits.push(SpecEdit {
+            path: now.path.clone(),
+            before: now.value.clone(),
+            after: target.value.clone(),
+            kept: false,
+        });
     }
     edits
 }
@@ -40,7 +47,7 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
 fn platforms(now: &SpecField, target: &SpecField) -> Option<SpecEdit> {
     let whole = now.path == PLATFORMS;
     let edit = |path: &str, before: Option<Value>, after: Option<Value>| {
-        Some(SpecEdit { path: path.to_owned(), before, after })
+        Some(SpecEdit { path: path.to_owned(), before, after, kept: false })
     };
     let inside = |value: &Value| serde_json::json!({ PLATFORMS_KEY: value });
     match (whole, target.path == PLATFORMS) {

@@ -139,7 +139,7 @@ impl NodeAction {
     pub(super) fn spec_edit(self, before: &str) -> SpecEdit {
         let (path, after) = self.edit();
         let after = (self != Self::Remove).then(|| after.into());
-        SpecEdit { path: path.to_owned(), before: Some(before.into()), after }
+        SpecEdit { path: path.to_owned(), before: Some(before.into()), after, kept: false }
     }
 
     /// Returns whether a node is already as after the action. Whether it is a manager is what the managers report: its

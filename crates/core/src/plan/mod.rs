@@ -20,6 +20,8 @@ mod node_removal;
 mod node_tests;
 mod notes;
 mod options;
+mod other_causes;
+mod overrides;
 mod planner;
 mod redeploy;
 mod rollback;
@@ -47,7 +49,8 @@ pub use model::{
 };
 pub(crate) use model::{FIRST_FORMAT, NEWEST_FORMAT};
 pub use node_removal::{REJOIN, removal_obstacle};
-pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption};
+pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption, needs_stop_first};
+pub use overrides::GUESSES;
 pub use planner::{PlanDraft, identity, plan, plural};
 pub use saved::{SavedPlan, SavedPlanError};
 pub use scale::forbids_scaling;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use super::task_forecast::TaskForecast;
 use crate::finding::Finding;
 use crate::image::Digest;
-use crate::swarm::{GroupKey, UntouchedHash};
+use crate::swarm::{GroupKey, UPDATE_POLICY, UntouchedHash};
 use crate::time::Time;
 
 /// The oldest format version of plans and records.
@@ -83,6 +83,9 @@ pub struct SpecEdit {
     /// The value after; `None` if the field is removed.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub after: Option<Value>,
+    /// Set if the field keeps its new value when the unit is rolled back.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub kept: bool,
 }
 
 /// Deserializes a present `null` as a value, so that it differs from an absent key.
@@ -264,7 +267,12 @@ fn is_false(value: &bool) -> bool {
 impl Unit {
     /// Returns whether the unit switches the service's update policy to start-first.
     pub fn starts_first(&self) -> bool {
-        self.edits.iter().any(|edit| edit.path == "/UpdateConfig" && edit.after.as_ref().is_some_and(is_start_first))
+        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.after.as_ref().is_some_and(is_start_first))
+    }
+
+    /// Returns whether the unit switches the service's update policy to stop-first, which no rollback takes back.
+    pub fn stops_first(&self) -> bool {
+        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
     }
 }
 

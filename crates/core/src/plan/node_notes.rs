@@ -9,7 +9,9 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::short;
 use crate::name_list::join_names;
 use crate::sanitize::clean;
-use crate::swarm::{Availability, Node, NodeState, OwnTasks, Service, ServiceMode, TaskState, member_of};
+use crate::swarm::{
+    Availability, Database, GroupKey, Node, NodeState, OwnTasks, Service, ServiceMode, TaskState, member_of,
+};
 
 /// The most services that a note names.
 const NAMED: usize = 5;
@@ -61,10 +63,18 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns what the stop of a stranded instance means for its db node; empty for a task of another service.
+    /// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
     fn member_hint(&self, task: &TaskForecast) -> String {
         let service = self.world.services.get(&task.service_id);
-        let Some((service, others)) = service.zip(task.other_instances) else { return String::new() };
+        let Some((service, others)) = service.zip(task.other_instances) else {
+            let Some((service, database)) = service.and_then(|one| Some((one, Database::of(one)?))) else {
+                return String::new();
+            };
+            let group = GroupKey::of(service);
+            let mut others = self.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
+            let hint = "it seems to be a member of a database: fail over first if it is the primary";
+            return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };
+        };
         let member = member_of(service);
         let until = match task.fate {
             TaskFate::Stranded => "until this node is active again",

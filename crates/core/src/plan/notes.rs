@@ -21,7 +21,8 @@ impl Planner<'_> {
         target: &EditableFields,
         credentials: CredentialOrigin,
     ) -> Vec<String> {
-        let starts_first = service.policy.start_first || self.switches_to_start_first(service);
+        let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
+        let starts_first = keeps_start_first || self.switches_to_start_first(service);
         let mut notes = vec![self.tasks_note(service, target), self.away_note(service, target, starts_first)];
         let effect = super::unit_planning::effect(service, target, self.world.tasks(&service.id));
         notes.extend(policy_note(service, effect.restarts));
@@ -103,6 +104,14 @@ impl Planner<'_> {
 
     /// Describes the effect of start-first on the service, or the reason why it is not possible.
     fn order_note(&self, service: &Service, starts_first: bool) -> Option<String> {
+        if self.manner.replacing == UpdateOrderOption::StopFirst && service.policy.start_first {
+            let note = if starts_first {
+                "stays start-first: its tasks cannot clash"
+            } else {
+                "stop-first stays in its update policy, also after a rollback"
+            };
+            return Some(note.to_owned());
+        }
         if self.manner.replacing != UpdateOrderOption::StartFirst || service.policy.start_first {
             return None;
         }

@@ -1,8 +1,10 @@
-//! The operator's options for a plan: order, credentials, start-first.
+//! The operator's options for a plan: order, credentials, update order, allowed errors.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::swarm::{EditableFields, Service, SpecField};
+use crate::swarm::{EditableFields, Service, SpecField, TaskPair, shared_database};
 
 /// The operator's options for a plan. They are part of its input: other options give another plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,6 +17,10 @@ pub struct PlanOptions {
     /// The ids of services in the order that the operator chose; the other services follow in the planner's
     /// order.
     pub order: Vec<String>,
+    /// The codes of the guessed errors that the operator allows. Left out if empty, as in the plans of earlier versions, whose
+    /// checksum covers the options.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub allow: BTreeSet<String>,
 }
 
 /// The rule for the source of registry credentials.
@@ -39,6 +45,8 @@ pub enum UpdateOrderOption {
     AsItIs,
     /// New tasks start before old ones stop, where nothing forbids it.
     StartFirst,
+    /// Old tasks stop before new ones start, where two tasks could clash.
+    StopFirst,
 }
 
 /// Returns the reason why a service cannot run an old and a new task side by side; `None` if it can.
@@ -48,14 +56,24 @@ pub(crate) fn forbids_start_first(service: &Service) -> Option<&'static str> {
     } else if service.exclusive {
         Some("two tasks could clash: it writes to its host, or publishes a port of its host")
     } else {
-        None
+        shared_database(service, TaskPair::OldAndNew).map(|_| "two servers would run on one database")
     }
 }
 
-/// Returns the fields with the order of the update policy set to start-first. If there is no policy, the
+/// Returns whether a service has the order start-first although two of its tasks could clash.
+pub fn needs_stop_first(service: &Service) -> bool {
+    service.policy.start_first && !service.mode.is_job() && forbids_start_first(service).is_some()
+}
+
+/// Returns whether the update policy in these fields has the order start-first; `None` if they have no policy.
+pub(super) fn has_start_first(places: &EditableFields) -> Option<bool> {
+    Some(places.update.as_ref()?.value.as_ref()?.get("Order").is_some_and(|order| order == "start-first"))
+}
+
+/// Returns the fields with the order of the update policy set. If there is no policy, the
 /// engine's defaults are written out in full: with the order alone, the engine would replace all tasks at
 /// once (Docker Engine 20.10).
-pub(super) fn start_first(places: &EditableFields) -> EditableFields {
+pub(super) fn with_order(places: &EditableFields, order: &str) -> EditableFields {
     let Some(now) = &places.update else { return places.clone() };
     let mut value = match &now.value {
         Some(value) if value.is_object() => value.clone(),
@@ -64,7 +82,7 @@ pub(super) fn start_first(places: &EditableFields) -> EditableFields {
             "Parallelism": 1, "FailureAction": "pause", "Monitor": 5_000_000_000_u64, "MaxFailureRatio": 0
         }),
     };
-    value["Order"] = "start-first".into();
+    value["Order"] = order.into();
     EditableFields { update: Some(SpecField { value: Some(value), ..now.clone() }), ..places.clone() }
 }
 
@@ -77,11 +95,11 @@ mod tests {
     #[test]
     fn start_first_writes_the_whole_policy() {
         let places = sample::places("r/a:1");
-        let value = start_first(&places).update.unwrap().value.unwrap();
+        let value = with_order(&places, "start-first").update.unwrap().value.unwrap();
         assert_eq!((&value["Parallelism"], &value["Order"]), (&1.into(), &"start-first".into()));
         let mut own = places;
         own.update.as_mut().unwrap().value = Some(serde_json::json!({"Parallelism": 3, "Order": "stop-first"}));
-        let value = start_first(&own).update.unwrap().value.unwrap();
+        let value = with_order(&own, "start-first").update.unwrap().value.unwrap();
         assert_eq!(
             value,
             serde_json::json!({"Parallelism": 3, "Order": "start-first"}),

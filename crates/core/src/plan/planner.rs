@@ -77,6 +77,11 @@ impl Plan {
         !read(&self.pins_before).means_as(&read(&self.pins_after))
     }
 
+    /// Returns whether the plan has a finding with this code about a service.
+    pub(crate) fn finds(&self, code: Code, service: &str) -> bool {
+        self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
+    }
+
     /// Counts the findings of this severity.
     pub fn count(&self, severity: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
@@ -263,9 +268,11 @@ impl<'a> Planner<'a> {
         for at in 0..self.units.len() {
             self.place_findings(at, &loads);
         }
+        self.other_causes();
+        self.override_guesses();
         self.block();
         self.note_kept();
-        self.roles_are_told();
+        self.note_members();
         if self.wants.is_empty()
             && self.units.iter().all(|unit| unit.action == UnitAction::None)
             && self.pins_after == self.pins_before

@@ -4,20 +4,21 @@ use crate::history::in_force;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::other_causes::other_edit;
 use super::planner::Planner;
 use super::{RollbackChoice, Scope};
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::{self};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{CandidateSource, RollbackTarget, TargetSearch, journal_way, steps, undoes_rollback, way_back};
-use crate::history::{RunVerdict, earlier, evidence, queries};
+use crate::history::{RunVerdict, describe_edits, earlier, evidence, queries};
 use crate::image::{Digest, ImageRef};
 use crate::image_tag::constancy;
 use crate::pins::{self, PinDoc, PinScope, means};
 use crate::plan::{ChangeRecord, UnitAction};
 use crate::registry::FactQuery;
 use crate::swarm::Service;
-use crate::swarm::{GroupKind, join_paths, member_of};
+use crate::swarm::{GroupKind, STACK_IMAGE, SpecDifference, member_of};
 
 /// The time within which updates of several services count as one, such as those of a stack deploy.
 const TOGETHER: Duration = Duration::from_secs(600);
@@ -51,6 +52,13 @@ impl Planner<'_> {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
             }
             self.back_unit(service, way);
+        }
+        if to.is_none() {
+            // Without a target, an edit of something else may be what the operator wants undone.
+            let world = self.world;
+            let is_left = |service: &&Service| scope.holds(service) && ways.iter().all(|(one, _)| one.id != service.id);
+            let left = world.members(self.group).filter(is_left);
+            self.findings.extend(left.filter_map(|service| other_edit(world, service, None)));
         }
         self.pins_back(&ways);
     }
@@ -105,11 +113,14 @@ impl Planner<'_> {
             self.wants.extend(self.unread(service));
         }
         let mut reasons = vec![reason];
-        if !service.previous_differs.is_empty() && way.source == CandidateSource::EnginePrevious {
-            reasons.push(format!(
-                "other differences from the previous spec stay: {}",
-                join_paths(&service.previous_differs)
-            ));
+        // The warning about an edit says it better.
+        if way.source == CandidateSource::EnginePrevious && world.other_edit(service).is_none() {
+            // A stack deploy writes the image into a label too.
+            let is_news = |part: &&SpecDifference| part.names != [STACK_IMAGE];
+            let others: Vec<SpecDifference> = service.previous_differs.iter().filter(is_news).cloned().collect();
+            if !others.is_empty() {
+                reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
+            }
         }
         self.push(service, &way.places, if is_update { UnitAction::Update } else { UnitAction::Rollback }, reasons);
         if let Some(unit) = self.units.last_mut().filter(|unit| unit.action != UnitAction::None) {

@@ -151,7 +151,7 @@ impl Planner<'_> {
         let is_change = count != now;
         let action = if is_change { action } else { UnitAction::None };
         let running = self.world.health(&service.id).map_or(now, |health| health.running.min(now));
-        let edit = SpecEdit { path: REPLICAS.to_owned(), before: service.replicas.clone(), after: value };
+        let edit = SpecEdit { path: REPLICAS.to_owned(), before: service.replicas.clone(), after: value, kept: false };
         let (mut notes, mut lands) = (Vec::new(), Vec::new());
         if is_change {
             let planned = PlannedReplicas { service, from: now, to: count };

@@ -111,7 +111,10 @@ fn one_field_is_edited_and_the_plan_names_what_starts_and_ends() {
     assert!(up.wants.is_empty() && up.plan.findings.is_empty(), "{up:?}");
     let unit = &up.plan.units[0];
     assert_eq!((up.plan.v, up.plan.kind, unit.action), (2, PlanKind::Scale, UnitAction::Update));
-    assert_eq!(unit.edits, [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()) }]);
+    assert_eq!(
+        unit.edits,
+        [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]
+    );
     assert_eq!(unit.from, unit.to);
     assert_eq!(unit.effect.describe(), "2 start, 3 stay");
     assert_eq!(unit.notes[0], "2 tasks start, the present ones stay");

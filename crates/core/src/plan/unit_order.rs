@@ -1,21 +1,33 @@
-//! The order in which a plan's units are applied.
+//! The order in which a plan's units are applied, and what is not known about the members of a database among them.
 
 use super::Unit;
 use super::planner::Planner;
 use crate::finding::{Code, Finding, Severity};
+use crate::image::ImageRef;
+use crate::name_list::join_names;
 use crate::shared_code::SharedSort as _;
-use crate::swarm::{GroupKind, ROLE, Service};
+use crate::swarm::{Database, GroupKind, MemberRole, ROLE, Service};
 
-impl Planner<'_> {
-    /// Sorts the units: a database's instances by member, known replicas first; then the services that the
+/// The most members that a finding names.
+const NAMED: usize = 4;
+
+impl<'a> Planner<'a> {
+    /// Sorts the units: the members of a database with known replicas first and the primary last; then the services that the
     /// operator ordered are moved to the front.
     pub(super) fn order(&mut self) {
+        let world = self.world;
+        let role = |unit: &Unit| world.services.get(&unit.service_id).map_or(MemberRole::Unknown, MemberRole::of);
         if self.group.kind == GroupKind::Database {
-            let world = self.world;
             self.units.shared_sort_by_cached_key(|unit| {
-                let rank = world.services.get(&unit.service_id).map_or(InstanceRole::Unknown, InstanceRole::of);
-                (unit.member.clone(), rank, unit.node.clone(), unit.service.clone())
+                (unit.member.clone(), role(unit), unit.node.clone(), unit.service.clone())
             });
+        } else {
+            // The members change places with each other; all other services keep theirs.
+            for places in self.databases(|_| true) {
+                let mut members: Vec<Unit> = places.iter().map(|at| self.units[*at].clone()).collect();
+                members.shared_sort_by_key(role);
+                places.into_iter().zip(members).for_each(|(at, unit)| self.units[at] = unit);
+            }
         }
         let order = &self.manner.order;
         if !order.is_empty() {
@@ -23,47 +35,78 @@ impl Planner<'_> {
                 .shared_sort_by_key(|unit| order.iter().position(|id| *id == unit.service_id).unwrap_or(order.len()));
         }
     }
-}
 
-/// The role of a database instance, from its label `pinnace.role`; the engine does not know it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum InstanceRole {
-    /// A replica; it is updated first.
-    Replica,
-    /// An instance without the label, or with an unknown value.
-    Unknown,
-    /// The primary; it is updated last.
-    Primary,
-}
+    /// Returns the places of the chosen units for each database of which several are members.
+    fn databases(&self, is_chosen: impl Fn(&Unit) -> bool) -> Vec<Vec<usize>> {
+        let mut all: Vec<(Database<'a>, Vec<usize>)> = Vec::new();
+        for (at, unit) in self.units.iter().enumerate().filter(|(_, unit)| unit.edits_image() && is_chosen(unit)) {
+            let Some(database) = self.service(unit).and_then(Database::of) else { continue };
+            match all.iter_mut().find(|(first, _)| first.is_peer_of(&database)) {
+                Some((_, places)) => places.push(at),
+                None => all.push((database, vec![at])),
+            }
+        }
+        all.into_iter().map(|(_, places)| places).filter(|places| places.len() > 1).collect()
+    }
 
-impl InstanceRole {
-    /// Reads the role from the service's label.
-    fn of(service: &Service) -> Self {
-        match service.label(ROLE) {
-            Some("replica" | "standby") => Self::Replica,
-            Some("primary") => Self::Primary,
-            _ => Self::Unknown,
+    fn service(&self, unit: &Unit) -> Option<&'a Service> {
+        self.world.services.get(&unit.service_id)
+    }
+
+    /// Adds a finding if the plan restarts several members of a database.
+    pub(super) fn note_members(&mut self) {
+        for places in self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0) {
+            let members: Vec<(&Unit, &Service)> =
+                places.iter().map(|at| &self.units[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
+            let found = match self.group.kind {
+                GroupKind::Database => self.unknown_primary(&members),
+                _ => self.unwatched_members(&members),
+            };
+            self.findings.extend(found);
         }
     }
-}
 
-impl Planner<'_> {
-    /// Adds a finding if the plan restarts several instances of a database and the role of any of them is
-    /// unknown.
-    pub(super) fn roles_are_told(&mut self) {
-        let active: Vec<_> = self.units.iter().filter(|unit| unit.action.is_active()).collect();
-        let unknown = |unit: &&&Unit| {
-            let service = self.world.services.get(&unit.service_id);
-            service.is_some_and(|service| InstanceRole::of(service) == InstanceRole::Unknown)
-        };
-        if self.group.kind != GroupKind::Database || active.len() < 2 || !active.iter().any(|unit| unknown(&unit)) {
-            return;
-        }
+    /// Reports instances of a pgEdge database of which any has no role.
+    fn unknown_primary(&self, members: &[(&Unit, &Service)]) -> Option<Finding> {
+        members.iter().find(|(_, service)| MemberRole::of(service) == MemberRole::Unknown)?;
         let message = "the primary instance is not known";
         let hint = format!(
             "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"
         );
-        let finding = Finding::new(Severity::Info, Code::RolesUnknown, self.group.to_string(), message);
-        self.findings.push(finding.hint(hint));
+        Some(Finding::new(Severity::Info, Code::RolesUnknown, self.group.to_string(), message).hint(hint))
+    }
+
+    /// Warns that the members of a database in a stack restart without a look at their roles or their replication.
+    fn unwatched_members(&self, members: &[(&Unit, &Service)]) -> Option<Finding> {
+        // What is down has nothing to lose by the order.
+        members.iter().find(|(_, service)| self.world.health(&service.id).is_none_or(|health| health.running > 0))?;
+        let names: Vec<&str> = members.iter().map(|(unit, _)| unit.member.as_str()).collect();
+        let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
+        let unknown = if has_labels {
+            "their roles are known from labels only, and their replication is unknown"
+        } else {
+            "their roles and their replication are unknown"
+        };
+        let checks: Vec<Option<bool>> = members.iter().map(|(unit, one)| self.has_health_check(unit, one)).collect();
+        let health = match checks.iter().filter(|check| **check == Some(false)).count() {
+            0 if checks.contains(&None) => "; no health check is known, so a member counts as up once it starts",
+            0 => "",
+            all if all == checks.len() => "; they have no health check, so a member counts as up once it starts",
+            _ => "; some have no health check, and count as up once they start",
+        };
+        let message = format!("they seem to be members of one database: {unknown}{health}");
+        let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
+        let hint = format!("pause after each (`--step`; the console does), and go on once it has caught up{label}");
+        Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
+    }
+
+    /// Returns whether the new tasks of a unit have a health check, of the spec or of the image; `None` if that is not known.
+    fn has_health_check(&self, unit: &Unit, service: &Service) -> Option<bool> {
+        if service.disables_health_check || service.health_start.is_some() {
+            return Some(!service.disables_health_check);
+        }
+        let image = ImageRef::parse(&unit.to.image).ok()?;
+        let info = self.facts.image_info(&image.by_digest(unit.to.digest.as_ref()?)).known()?;
+        Some(info.config.health.first().is_some_and(|kind| kind != "NONE"))
     }
 }

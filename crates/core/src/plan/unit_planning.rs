@@ -1,7 +1,9 @@
 //! The planning of one service: its target, the reasons, and the effect on its tasks.
 
 use super::edits::edits;
-use super::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first, start_first};
+use super::options::{
+    CredentialPolicy, UpdateOrderOption, forbids_start_first, has_start_first, needs_stop_first, with_order,
+};
 use super::planner::Planner;
 use crate::check::planned_update::PlannedUpdate;
 use crate::check::{self, ReplacementOrder};
@@ -14,7 +16,7 @@ use crate::plan::{CandidateNode, CredentialOrigin, PlanKind, SpecImage, TaskImpa
 use crate::registry::FactQuery;
 use crate::registry::{Fact, FactSource, ResolvedImage};
 use crate::swarm::{EditableFields, FailureAction, HealthState, NodeLoads, Service, ServiceMode, Task, TaskState};
-use crate::swarm::{admits, candidates, member_of, with_image};
+use crate::swarm::{UPDATE_POLICY, admits, candidates, member_of, with_image};
 
 impl Planner<'_> {
     /// Plans a service whose effective image differs from that of the document in force, or that is no
@@ -107,6 +109,11 @@ impl Planner<'_> {
             // Only with the history is it known whether the rest of the tasks' specs is that of the service.
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
+        let mut edits = edits(&service.places, &replaced);
+        for edit in edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
+            // The way back replaces tasks as well, and would be the clash that this edit prevents.
+            edit.kept = self.switches_to_stop_first(service);
+        }
         self.units.push(Unit {
             object: UnitObject::Service,
             service: service.name.clone(),
@@ -118,7 +125,7 @@ impl Planner<'_> {
             to: SpecImage::new(&target.image),
             reasons,
             effect,
-            edits: edits(&service.places, &replaced),
+            edits,
             rest: service.rest.clone(),
             engine_rolls_back: service.policy.on_failure == FailureAction::Rollback,
             credentials,
@@ -166,17 +173,22 @@ impl Planner<'_> {
         // fails makes room by itself.
         let state = self.world.state(&service.id);
         let fails = state.is_loop() || matches!(state, HealthState::Failing | HealthState::Paused);
-        let order = match (service.policy.start_first, unit.starts_first()) {
+        let target = redone(&service.places, &unit.edits, &unit.to.image);
+        let starts_first =
+            has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
+        let order = match (service.policy.start_first && starts_first, unit.starts_first()) {
             _ if unit.effect.restarts == 0 || fails => ReplacementOrder::StopFirst,
             (true, _) => ReplacementOrder::StartFirst,
             (false, true) => ReplacementOrder::StartFirstChosen,
             (false, false) => ReplacementOrder::StopFirst,
         };
-        let target = redone(&service.places, &unit.edits, &unit.to.image);
         let (back, restarts) = (self.kind == PlanKind::Rollback, unit.effect.restarts > 0);
         let update = PlannedUpdate { service, target: &target, order, back, restarts };
         let found = check::planned_update::check(self.group, &update, self.world, loads);
         self.findings.extend(found);
+        if restarts {
+            self.findings.extend(check::database_order::check(service, starts_first, self.world));
+        }
     }
 }
 
@@ -210,7 +222,22 @@ impl Planner<'_> {
 
     /// Returns the target with the chosen update order.
     pub(super) fn replaced(&self, service: &Service, target: &EditableFields) -> EditableFields {
-        if self.switches_to_start_first(service) { start_first(target) } else { target.clone() }
+        if self.switches_to_start_first(service) {
+            return with_order(target, "start-first");
+        }
+        // An earlier policy does not come back if it would let two tasks clash.
+        let clashes = has_start_first(target) == Some(true) && forbids_start_first(service).is_some();
+        let present = EditableFields { update: service.places.update.clone(), ..target.clone() };
+        match self.switches_to_stop_first(service) {
+            true => with_order(&present, "stop-first"),
+            false if clashes => present,
+            false => target.clone(),
+        }
+    }
+
+    /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
+    pub(super) fn switches_to_stop_first(&self, service: &Service) -> bool {
+        self.manner.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
     }
 
     /// Returns the source of the registry credentials for an update.

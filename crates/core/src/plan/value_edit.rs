@@ -193,7 +193,7 @@ mod tests {
             (WHOLE_NODE, Some("drain".into()), None, Some(("in the swarm", "removed"))),
             (crate::swarm::IMAGE, Some("r/a:1".into()), Some("r/a:2".into()), None),
         ] {
-            let words = in_words(&SpecEdit { path: path.to_owned(), before, after });
+            let words = in_words(&SpecEdit { path: path.to_owned(), before, after, kept: false });
             assert_eq!(words.as_ref().map(|(from, to)| (from.as_str(), to.as_str())), wanted, "{path}");
         }
     }

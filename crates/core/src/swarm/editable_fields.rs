@@ -12,6 +12,8 @@ pub const IMAGE: &str = "/TaskTemplate/ContainerSpec/Image";
 pub const REPLICAS: &str = "/Mode/Replicated/Replicas";
 /// The JSON pointer of the counter in a service spec whose increase restarts the tasks.
 pub const FORCE: &str = "/TaskTemplate/ForceUpdate";
+/// The JSON pointer of the update policy in a service spec.
+pub const UPDATE_POLICY: &str = "/UpdateConfig";
 /// The JSON pointer in a node spec of the setting whether the node takes tasks.
 pub const AVAILABILITY: &str = "/Availability";
 /// The JSON pointer of the role in a node spec.

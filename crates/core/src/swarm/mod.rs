@@ -3,6 +3,7 @@
 //! All words are Docker's. An enum value that the engine adds later is kept as `Other`, never refused.
 
 mod api_enums;
+mod database;
 mod editable_fields;
 mod group;
 mod health;
@@ -11,15 +12,17 @@ mod placement;
 mod revisions;
 mod spec_difference;
 mod spec_names;
-mod storage;
 mod task;
 mod task_outcome;
 mod task_slots;
 mod tasks_ended_by_scaling;
+mod template_parts;
 
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
+pub(crate) use database::{Database, MemberRole};
+pub use database::{TaskPair, WritableMount, shared_database};
 pub(crate) use editable_fields::NODE_ROLE;
-pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, WHOLE_NODE};
+pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, UPDATE_POLICY, WHOLE_NODE};
 pub(crate) use editable_fields::{PLATFORMS, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
@@ -31,14 +34,14 @@ pub use placement::{
     TaskNeeds, candidates,
 };
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
-pub use spec_difference::{SpecDifference, join_paths};
+pub use spec_difference::SpecDifference;
 pub use spec_names::{NameList, SpecNames};
-pub use storage::{WritableMount, database_storage};
 pub use task::{RestartLimit, Task};
 pub use task_outcome::is_about_image;
 pub use task_slots::share_slot;
 pub(crate) use task_slots::tasks_by_slot;
 pub(crate) use tasks_ended_by_scaling::scale_down;
+pub use template_parts::{TemplatePart, TemplateParts};
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -145,6 +148,8 @@ pub struct UpdatePolicy {
     pub max_failure_ratio: f64,
     /// Set for order `start-first`: the new task starts before the old one stops.
     pub start_first: bool,
+    /// Set if the engine's own rollback (`RollbackConfig`) has that order.
+    pub rolls_back_start_first: bool,
     /// Set when the spec has an `UpdateConfig`; otherwise all values are the engine's defaults.
     pub explicit: bool,
 }
@@ -159,6 +164,7 @@ impl Default for UpdatePolicy {
             monitor: Duration::from_secs(5),
             max_failure_ratio: 0.0,
             start_first: false,
+            rolls_back_start_first: false,
             explicit: false,
         }
     }
@@ -251,6 +257,8 @@ pub struct Service {
     pub previous: Option<EditableFields>,
     /// All other parts in which the previous spec differs; empty without a previous spec.
     pub previous_differs: Vec<SpecDifference>,
+    /// The hash of the previous spec's task template, if that differs in more than its editable fields.
+    pub previous_template: Option<UntouchedHash>,
     /// The placement rules of the previous spec, if they differ.
     pub previous_placement: Option<Box<PlacementRules>>,
     /// The mode, with the number of wanted tasks.
@@ -273,6 +281,8 @@ pub struct Service {
     pub stop_grace: Duration,
     /// The start period of the health check; `None` without a health check.
     pub health_start: Option<Duration>,
+    /// Set when the spec turns off the health check of the image.
+    pub disables_health_check: bool,
     /// Set when the service uses host ports, or writable binds or volumes, so that two of its
     /// tasks would conflict on one node.
     pub exclusive: bool,

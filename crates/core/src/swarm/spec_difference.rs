@@ -24,9 +24,9 @@ impl SpecDifference {
     pub fn of(path: &str) -> Self {
         Self { path: path.to_owned(), ..Self::default() }
     }
-}
 
-/// Lists the paths of differences in one line.
-pub fn join_paths(differences: &[SpecDifference]) -> String {
-    differences.iter().map(|one| one.path.as_str()).collect::<Vec<_>>().join(", ")
+    /// Returns whether it is a part of the task template.
+    pub fn is_in_template(&self) -> bool {
+        self.path.starts_with("/TaskTemplate/")
+    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use arcstr::ArcStr;
 
-use super::{EditableFields, Resources, TaskState, UntouchedHash};
+use super::{EditableFields, Resources, TaskState, TemplateParts, UntouchedHash};
 use crate::time::Time;
 
 /// The limit of the replacements of a task that ends or is stopped with its node.
@@ -38,6 +38,8 @@ pub struct Task {
     pub restart_limit: Option<Arc<RestartLimit>>,
     /// The hash of the rest of its template; `None` unless the service's task history was read.
     pub rest: Option<Arc<UntouchedHash>>,
+    /// The parts of that rest; known whenever its hash is.
+    pub parts: Option<Arc<TemplateParts>>,
     /// The state that the task is in.
     pub state: TaskState,
     /// The state that the swarm wants the task to be in.

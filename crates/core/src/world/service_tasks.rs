@@ -42,6 +42,8 @@ impl World {
         }
         self.correct_times(&mut tasks);
         self.memory.remember(&tasks, now);
+        let failures = self.image_failures(&service, &tasks, now);
+        self.memory.remember_failures(&failures);
         if let Some(service) = self.services.get(&service) {
             self.crashes.learn(service, &tasks, now);
         }
@@ -81,7 +83,9 @@ fn replace_running(known: &mut Vec<Task>, mut listed: Vec<Task>) -> bool {
     }
     let old: HashMap<&str, &Task> = known.iter().map(|task| (task.id.as_str(), task)).collect();
     for task in listed.iter_mut().filter(|task| task.rest.is_none()) {
-        task.rest = old.get(task.id.as_str()).and_then(|old| old.rest.clone());
+        if let Some(old) = old.get(task.id.as_str()) {
+            (task.rest, task.parts) = (old.rest.clone(), old.parts.clone());
+        }
     }
     let is_same = |task: &Task| !is_kept(task) && old.get(task.id.as_str()) == Some(&task);
     if known.iter().filter(|task| !is_kept(task)).count() == listed.len() && listed.iter().all(is_same) {

@@ -39,15 +39,19 @@ impl TaskMemory {
     /// Takes in tasks as they were listed at `now`.
     pub(super) fn remember(&mut self, tasks: &[Task], now: Time) {
         for task in tasks {
-            if let Some(at) = task.since.filter(|_| task.failed() && !task.lacked_its_image()) {
-                update(&mut self.failures, &task.service, |images| {
-                    update(images, &task.image, |newest: &mut Time| *newest = (*newest).max(at));
-                });
-            }
             self.remember_node(task, now);
             self.remember_newest(task);
             self.remember_run(task, now);
             self.remember_start(task);
+        }
+    }
+
+    /// Takes in tasks that failed for their image.
+    pub(super) fn remember_failures(&mut self, tasks: &[&Task]) {
+        for (task, at) in tasks.iter().filter_map(|task| Some((task, task.since?))) {
+            update(&mut self.failures, &task.service, |images| {
+                update(images, &task.image, |newest: &mut Time| *newest = (*newest).max(at));
+            });
         }
     }
 

@@ -24,7 +24,7 @@ use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::{
     Availability, FailureAction, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role, Service,
-    ServiceMode, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
+    ServiceMode, SpecDifference, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
 };
 use pinnace_core::time::Time;
 pub(super) use task_decoder::TaskDecoder;
@@ -144,7 +144,7 @@ impl ServiceJson<'_> {
     /// Converts to the core's service; `None` without a name or a readable spec.
     pub(super) fn service(&self) -> Option<Service> {
         let mut spec: Value = serde_json::from_str(self.spec.get()).ok()?;
-        let previous: Option<Value> =
+        let mut previous: Option<Value> =
             self.previous.and_then(|raw| serde_json::from_str(raw.get()).ok()).filter(Value::is_object);
         let moment = |value: &Value| value.as_str().and_then(Time::parse);
         let previous_differs =
@@ -154,6 +154,9 @@ impl ServiceJson<'_> {
         let hashes = spec_fields::spec_hashes(&mut spec);
         let rules = placement(&spec);
         let previous_placement = previous.as_ref().map(placement).filter(|before| *before != rules).map(Box::new);
+        let previous_places = previous.as_ref().map(spec_fields::previous_places);
+        let edited = previous.as_mut().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
+        let previous_template = edited.and_then(|spec| spec.get_mut("TaskTemplate")).map(spec_fields::template_hash);
         Some(Service {
             id: self.id.clone(),
             name: Some(text(&spec, "/Name")).filter(|name| !name.is_empty())?,
@@ -164,8 +167,9 @@ impl ServiceJson<'_> {
             places,
             rest: hashes.rest,
             template: hashes.template,
-            previous: previous.as_ref().map(spec_fields::previous_places),
+            previous: previous_places,
             previous_differs,
+            previous_template,
             previous_placement,
             mode: mode(&spec),
             replicas: member(&spec, REPLICAS).cloned(),
@@ -177,6 +181,7 @@ impl ServiceJson<'_> {
             restart_delay: nanos(&spec, "/TaskTemplate/RestartPolicy/Delay").unwrap_or(Duration::from_secs(5)),
             stop_grace: nanos(&spec, "/TaskTemplate/ContainerSpec/StopGracePeriod").unwrap_or(Duration::from_secs(10)),
             health_start: health_start(&spec),
+            disables_health_check: disables_health_check(&spec),
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
             storage: writable(&spec)
                 .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
@@ -245,14 +250,18 @@ fn policy(spec: &Value) -> UpdatePolicy {
             .unwrap_or_else(|| UpdatePolicy::default().monitor),
         max_failure_ratio: config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0),
         start_first: text(config, "/Order") == "start-first",
+        rolls_back_start_first: text(spec, "/RollbackConfig/Order") == "start-first",
         explicit: true,
     }
 }
 
 fn health_start(spec: &Value) -> Option<Duration> {
     let check = member(spec, "/TaskTemplate/ContainerSpec/Healthcheck").filter(|check| check.is_object())?;
-    let off = list(check, "/Test").first().and_then(Value::as_str) == Some("NONE");
-    (!off).then(|| nanos(check, "/StartPeriod").unwrap_or_default())
+    (!disables_health_check(spec)).then(|| nanos(check, "/StartPeriod").unwrap_or_default())
+}
+
+fn disables_health_check(spec: &Value) -> bool {
+    list(spec, "/TaskTemplate/ContainerSpec/Healthcheck/Test").first().and_then(Value::as_str) == Some("NONE")
 }
 
 /// Returns whether the service publishes ports on its host.

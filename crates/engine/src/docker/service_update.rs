@@ -36,9 +36,10 @@ pub enum SpecEditState {
 impl SpecEditState {
     /// Returns the state of a spec with regard to edits. Edits whose two ends are equal count as [`SpecEditState::After`].
     pub(super) fn of(spec: &Value, edits: &[SpecEdit]) -> Self {
-        let all =
-            |direction| edits.iter().all(|edit| spec_fields::at(spec, &edit.path) == splice::ends(edit, direction).1);
-        match (all(Direction::Forward), all(Direction::Back)) {
+        let has = |edit: &SpecEdit, direction| spec_fields::at(spec, &edit.path) == splice::ends(edit, direction).1;
+        let is_after = |edit: &SpecEdit| has(edit, Direction::Forward);
+        let is_before = |edit: &SpecEdit| has(edit, Direction::Back) || (edit.kept && is_after(edit));
+        match (edits.iter().all(is_after), edits.iter().all(is_before)) {
             (true, _) => Self::After,
             (false, true) => Self::Before,
             (false, false) => Self::Diverged,

@@ -4,6 +4,8 @@
 //! else.
 
 use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, Hash as _, Hasher, RandomState};
+use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
@@ -12,11 +14,11 @@ use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{
-    EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, UntouchedHash,
+    EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TemplatePart, TemplateParts,
+    UPDATE_POLICY, UntouchedHash,
 };
 
 const TEMPLATE: &str = "/TaskTemplate";
-const UPDATE: &str = "/UpdateConfig";
 
 /// Returns the places of a service's spec that an image update edits.
 ///
@@ -29,7 +31,7 @@ pub(super) fn places(spec: &Value) -> EditableFields {
         return EditableFields { image, platforms: whole.clone(), force: whole, update: None };
     }
     let member = |key: &str| template.and_then(|template| template.get(key));
-    let update = SpecField { path: UPDATE.to_owned(), value: spec.get("UpdateConfig").cloned(), alone: false };
+    let update = SpecField { path: UPDATE_POLICY.to_owned(), value: spec.get("UpdateConfig").cloned(), alone: false };
     EditableFields {
         update: Some(update),
         ..places_of(image, member("Placement").cloned(), member("ForceUpdate").cloned())
@@ -112,6 +114,9 @@ fn drop_places(template: &mut Map<String, Value>) {
     }
 }
 
+/// The objects whose members are parts of their own.
+const DEEP: [&str; 4] = ["", TEMPLATE, PLACEMENT, "/TaskTemplate/ContainerSpec"];
+
 /// The parts that are lists or objects of named entries, each with the member of an entry that names it.
 const NAMED: [(&str, &str); 6] = [
     ("/Labels", ""),
@@ -135,7 +140,7 @@ fn compare(one: Option<&Value>, other: Option<&Value>, path: &str, found: &mut V
     if one == other || path == IMAGE || path == FORCE || path == format!("{PLACEMENT}/Platforms") {
         return;
     }
-    let deep = ["", TEMPLATE, PLACEMENT, "/TaskTemplate/ContainerSpec"].contains(&path);
+    let deep = DEEP.contains(&path);
     let none = Map::new();
     let object = |value: Option<&Value>| value.is_none_or(|value| value.is_null() || value.is_object());
     if deep && object(one) && object(other) {
@@ -146,6 +151,59 @@ fn compare(one: Option<&Value>, other: Option<&Value>, path: &str, found: &mut V
         }
     } else if !is_same(one, other) {
         found.extend(difference(one, other, path));
+    }
+}
+
+/// Lists the parts of a task template from which [`template_hash`] has removed the editable fields.
+pub(super) fn template_parts(template: &Value) -> TemplateParts {
+    let mut parts = Vec::new();
+    add_parts(template, TEMPLATE, &mut parts);
+    parts.shared_sort();
+    TemplateParts(parts)
+}
+
+fn add_parts(value: &Value, path: &str, parts: &mut Vec<TemplatePart>) {
+    let mut add = |name: &str, values: &[&Value]| {
+        static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+        let mut hasher = KEY.build_hasher();
+        for value in values {
+            hash_meaning(value, &mut hasher);
+        }
+        parts.push(TemplatePart { path: path.to_owned(), name: clean(name), fingerprint: hasher.finish() });
+    };
+    if let Some((_, member)) = NAMED.iter().find(|(named, _)| *named == path) {
+        for ((name, is_name), values) in entries(Some(value), member) {
+            add(if is_name { name } else { "" }, &values);
+        }
+    } else if let Some(members) = value.as_object().filter(|_| DEEP.contains(&path)) {
+        for (key, inner) in members {
+            add_parts(inner, &format!("{path}/{key}"), parts);
+        }
+    } else if !is_zero(value) {
+        add("", &[value]);
+    }
+}
+
+/// Hashes a value without the members that the engine takes as absent.
+fn hash_meaning(value: &Value, hasher: &mut impl Hasher) {
+    match value {
+        Value::Object(members) => {
+            let set: BTreeMap<&String, &Value> = members.iter().filter(|(_, inner)| !is_zero(inner)).collect();
+            for (key, inner) in set {
+                key.hash(hasher);
+                hash_meaning(inner, hasher);
+            }
+        }
+        Value::Array(list) => list.iter().for_each(|inner| hash_meaning(inner, hasher)),
+        scalar => scalar.hash(hasher),
+    }
+}
+
+/// Returns whether a value is empty, or the zero of its type, which the engine writes for what a client left out.
+fn is_zero(value: &Value) -> bool {
+    match value {
+        Value::Object(members) => members.values().all(is_zero),
+        _ => is_empty(Some(value)) || *value == false || *value == 0 || *value == "",
     }
 }
 
@@ -255,7 +313,10 @@ mod tests {
     use crate::docker::fake_engine::specs;
     use crate::docker::splice::splice;
     use pinnace_core::journal::Direction;
-    use pinnace_core::swarm::join_paths;
+
+    fn join_paths(differences: &[SpecDifference]) -> String {
+        differences.iter().map(|one| one.path.as_str()).collect::<Vec<_>>().join(", ")
+    }
 
     fn place(path: &str, value: Option<Value>) -> SpecField {
         SpecField { path: path.to_owned(), value, alone: path.ends_with("/Platforms") }
@@ -290,6 +351,17 @@ mod tests {
         assert_eq!(one, spec("b", Value::Null, 7, "E=1"));
         assert_ne!(one, spec("a", json!({"Platforms": [1]}), 0, "E=2"));
         assert_ne!(one, spec("a", json!({"Constraints": ["node.role==manager"]}), 0, "E=1"));
+    }
+
+    #[test]
+    fn templates_that_mean_the_same_have_the_same_parts() {
+        let parts = |container: Value| template_parts(&json!({ "ContainerSpec": container, "Resources": {} }));
+        let plain = parts(json!({"Env": ["A=1", "B=hunter2"], "Privileges": null}));
+        let rewritten = json!({"Env": ["B=hunter2", "A=1"], "DNSConfig": {}, "Privileges": {"NoNewPrivileges": false}});
+        assert_eq!(plain, parts(rewritten));
+        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=other"]})));
+        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=hunter2"], "User": "app"})));
+        assert!(!format!("{plain:?}{:?}", parts(json!({"Env": ["hunter2"]}))).contains("hunter2"));
     }
 
     #[test]
@@ -353,6 +425,7 @@ mod tests {
                 path: path.to_owned(),
                 before,
                 after: Some(after),
+                kept: false,
             };
             let mut edits = vec![
                 edit(IMAGE, Some(json!(places.image)), json!("other/image:1@sha256:0")),

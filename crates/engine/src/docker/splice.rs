@@ -29,6 +29,11 @@ pub(super) fn splice(raw: &str, edits: &[SpecEdit], direction: Direction) -> Res
     let mut text = raw.to_owned();
     for edit in edits {
         let (from, to) = ends(edit, direction);
+        // After a rollback the field has its new value already.
+        let is_there = || splice_one(&text, &edit.path, to, to).is_ok();
+        if edit.kept && (direction == Direction::Back || is_there()) {
+            continue;
+        }
         text = splice_one(&text, &edit.path, from, to)?;
     }
     Ok(text)
@@ -144,7 +149,7 @@ mod tests {
     use super::*;
 
     fn edit(path: &str, before: Option<Value>, after: Option<Value>) -> SpecEdit {
-        SpecEdit { path: path.to_owned(), before, after }
+        SpecEdit { path: path.to_owned(), before, after, kept: false }
     }
 
     fn to(raw: &str, edit: &SpecEdit) -> Result<String, SpliceError> {

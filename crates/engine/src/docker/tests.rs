@@ -37,8 +37,12 @@ fn spec_text(service: &str) -> &str {
 
 fn edits() -> Vec<SpecEdit> {
     let platforms = json!([{"Architecture": "amd64", "OS": "linux"}]);
-    let edit =
-        |path: &str, before: Value, after: Option<Value>| SpecEdit { path: path.into(), before: Some(before), after };
+    let edit = |path: &str, before: Value, after: Option<Value>| SpecEdit {
+        path: path.into(),
+        before: Some(before),
+        after,
+        kept: false,
+    };
     vec![
         edit(
             "/TaskTemplate/ContainerSpec/Image",

@@ -9,9 +9,10 @@ use crate::docker::{ServiceRevision, TaskFilter};
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::check::image_check_input::FindingWithoutSubject;
 use pinnace_core::check::replicas;
+use pinnace_core::finding::Code;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::Unit;
-use pinnace_core::swarm::{Task, database_storage};
+use pinnace_core::swarm::{Task, TaskPair, shared_database};
 
 /// The interval between two reads of the tasks of a database that still stop.
 const LOOK: Duration = Duration::from_millis(500);
@@ -56,11 +57,13 @@ impl ChangeRun {
             };
             self.trouble("");
             let now = self.cluster.docker.clock().now();
-            let said = replicas::databases(service, to).or_else(|| replicas::rollout(service, &tasks, now));
+            let is_allowed = self.record.plan.allows(Code::DatabaseReplicas, &unit.service);
+            let said = replicas::databases(service, to).filter(|_| !is_allowed);
+            let said = said.or_else(|| replicas::rollout(service, &tasks, now));
             if let Some(FindingWithoutSubject { message, hint, .. }) = said {
                 return Ok(Some((format!("not started: {message}"), hint)));
             }
-            let is_start = from == 0 && to > 0 && database_storage(service).is_some();
+            let is_start = from == 0 && to > 0 && shared_database(service, TaskPair::OldAndNew).is_some();
             let Some(old) = tasks.iter().find(|task| is_start && !task.state.is_over()) else { return Ok(None) };
             let text = format!(
                 "waiting for the old task on {} to stop: both would write to its database",

@@ -160,7 +160,7 @@ async fn claim(
         units: vec![UnitState::Untouched; plan.units.len()],
         post: None,
         by: clean(&options.by),
-        why: clean(&options.why),
+        why: clean(&plan.reason(&options.why)),
         at: Some(cluster.docker.clock().now()),
         sum: clean(&summary(plan)),
         home: identity::process(),

@@ -163,10 +163,15 @@ impl World {
         self.image_of(task, digest).is_some_and(|image| !image.has_command) && !says("Command") && !says("Args")
     }
 
-    /// Returns the behaviour of a task's container, given by its image.
+    /// Returns the behaviour of a task's container: that of its image, unless the variable `SIM_BEHAVIOUR` has another one.
     pub(super) fn behaviour(&self, task: &Task) -> Behaviour {
         if task.spec.named.is_none() {
             return Behaviour::NoProgram;
+        }
+        let variables = task.spec.container("Env").and_then(Value::as_array).into_iter().flatten();
+        let mut own = variables.filter_map(|variable| variable.as_str()?.strip_prefix("SIM_BEHAVIOUR="));
+        if let Some(behaviour) = own.find_map(Behaviour::of) {
+            return behaviour;
         }
         let manifest = task.runs.as_ref().and_then(|digest| self.image_of(task, digest));
         let Some(manifest) = manifest else { return Behaviour::Run { code: 0 } };

@@ -16,7 +16,7 @@ use crate::state::{Screen, State, WriteProtection};
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::plan::{DriftResolution, Goal, RollbackChoice, Scope};
-use pinnace_core::plan::{Plan, PlanKind, UnitAction as Doing};
+use pinnace_core::plan::{Plan, PlanKind, UnitAction as Doing, needs_stop_first};
 use pinnace_core::swarm::{GroupKey, GroupKind, Service};
 use pinnace_core::world::World;
 
@@ -87,6 +87,8 @@ pub(crate) fn rollback(state: &State) -> Result<(), Unavailable> {
     match &rollback.search {
         // The key opens the list to choose from.
         _ if rollback.is_choice => Ok(()),
+        // The plan names the edit, and how to undo it.
+        _ if rollback.has_other_edit => Ok(()),
         TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
             if was_scaled_last(&one.world, &group, service) =>
         {
@@ -233,6 +235,15 @@ pub(crate) fn on_plan(state: &State, screen: &PlanState, action: Action) -> Resu
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if is_read_only(state, screen.cluster) => Err(Unavailable::ReadOnly),
         Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
+        Action::StopFirst if !screen.each().any(|one| offers_stop_first(state, one)) => {
+            Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
+        }
+        Action::Override if screen.each().flat_map(|one| &one.shown.plan.findings).all(|one| one.guess.is_none()) => {
+            Err(Unavailable::Obstacle("no error of this plan rests on a guess".to_owned()))
+        }
+        Action::StopFirst | Action::Override if screen.each().any(|one| !one.queries().is_empty()) => {
+            Err(Unavailable::Stale)
+        }
         // They are about the update of an image.
         Action::Credentials | Action::StartFirst if plan.active().all(|(_, unit)| !unit.edits_image()) => {
             Err(Unavailable::NothingPlanned)
@@ -263,6 +274,13 @@ pub(crate) fn on_plan(state: &State, screen: &PlanState, action: Action) -> Resu
         }
         _ => Ok(()),
     }
+}
+
+/// Returns whether a plan replaces tasks of a service that needs the order stop-first.
+fn offers_stop_first(state: &State, screen: &PlanState) -> bool {
+    let Some(one) = state.clusters.get(screen.cluster) else { return false };
+    let units = screen.shown.plan.units.iter().filter(|unit| unit.action != Doing::None && unit.edits_image());
+    units.filter_map(|unit| one.world.services.get(&unit.service_id)).any(needs_stop_first)
 }
 
 /// Returns whether errors block every unit of a plan, so that there is nothing to acknowledge or to apply.

@@ -66,10 +66,10 @@ fn keys_run_wait_or_do_nothing() {
 
 #[test]
 fn footers_keep_the_order_of_the_file() {
-    use Action::{AcceptUnverified, Acknowledge, Apply, MoveUnitDown, MoveUnitUp, StepMode};
+    use Action::{AcceptUnverified, Acknowledge, Apply, Override, StepMode, StopFirst};
     let (map, _) = Keymap::load("default", &[]);
     let shown: Vec<_> = map.actions_for(KeyContext::Plan).into_iter().take(6).map(|(action, _)| action).collect();
-    assert_eq!(shown, [Apply, Acknowledge, AcceptUnverified, StepMode, MoveUnitDown, MoveUnitUp]);
+    assert_eq!(shown, [Apply, Acknowledge, AcceptUnverified, StopFirst, Override, StepMode]);
 }
 
 #[test]

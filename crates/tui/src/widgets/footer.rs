@@ -274,6 +274,8 @@ fn place(state: &State, one: FooterKey, (has_target, is_misplaced): (bool, bool)
         Action::Login => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::AcceptUnverified
+        | Action::StopFirst
+        | Action::Override
         | Action::ToPin
         | Action::AcceptDrift
         | Action::Why

@@ -191,7 +191,7 @@ fn no_key_takes_back_a_removal() {
     for one in &mut seen {
         if let Observation::Record { record: Some(record), .. } = one {
             record.plan.units[0].edits =
-                vec![SpecEdit { path: String::new(), before: Some("drain".into()), after: None }];
+                vec![SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false }];
         }
     }
     observe(&mut state, seen);

@@ -248,7 +248,7 @@ pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
         let (path, before, after) = ("/Availability".into(), Some("active".into()), Some("drain".into()));
         record.plan.kind = PlanKind::Nodes;
         let unit = &mut record.plan.units[0];
-        (unit.object, unit.edits) = (UnitObject::Node, vec![SpecEdit { path, before, after }]);
+        (unit.object, unit.edits) = (UnitObject::Node, vec![SpecEdit { path, before, after, kept: false }]);
     }
     seen.push(Observation::OnNode { node: "wrk-3-id".into(), tasks });
     seen

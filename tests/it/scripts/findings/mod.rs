@@ -240,7 +240,8 @@ async fn every_finding_is_told_in_full_and_only_where_it_is_so() {
 fn no_finding_is_left_out() {
     let told = |code: &&Code| cases::all().any(|case| case.code == code.name());
     // The first needs a stack of hundreds of services and has its own test below; the others are in `run_evidence`,
-    // `unreadable_records`, `filtered`, `journal_faults` and `scale`, those about nodes in the planner's own tests.
+    // `unreadable_records`, `filtered`, `journal_faults`, `scale`, `databases` and `other_edits`,
+    // those about nodes in the planner's own tests.
     let elsewhere = [
         Code::PlanTooLarge,
         Code::NotKnownToRun,
@@ -258,6 +259,9 @@ fn no_finding_is_left_out() {
         Code::NotScalable,
         Code::DatabaseReplicas,
         Code::SharedStorage,
+        Code::DatabaseStartFirst,
+        Code::OtherEdit,
+        Code::NotTheImage,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

@@ -12,7 +12,7 @@ mod matrix;
 mod monitor;
 mod races;
 mod regressions;
-mod sequence;
+pub(super) mod sequence;
 mod specs;
 mod step;
 mod swarm_checks;

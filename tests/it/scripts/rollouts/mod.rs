@@ -39,7 +39,7 @@ fn policy(action: &str, monitor: u64) -> String {
 }
 
 /// Changes the spec of a service, as another client.
-fn meddle(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
+pub(super) fn meddle(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
         let (mut spec, version, id) = (found.spec.value.clone(), found.index, found.id.to_string());
@@ -52,7 +52,7 @@ fn fault(swarm: &Swarm, fault: Fault) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 
-fn node(swarm: &Swarm, name: &str, to: &str) {
+pub(super) fn node(swarm: &Swarm, name: &str, to: &str) {
     fault(swarm, Fault::Node { name: name.into(), to: to.into() });
 }
 
@@ -310,7 +310,7 @@ async fn one_shots_and_global_services() {
 }
 
 /// Moves to the fleet screen with the cursor on a service.
-async fn desk_at(desk: &mut Desk, service: &str) {
+pub(super) async fn desk_at(desk: &mut Desk, service: &str) {
     desk.wait("the first screen", 10, |text| text.contains("SERVICES")).await;
     desk.press("/");
     desk.type_in(service);

@@ -13,7 +13,7 @@ use super::super::clock_offset::entered;
 use super::placement_inputs;
 use crate::docker::spec_fields;
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, UntouchedHash};
+use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash};
 use pinnace_core::time::Time;
 
 /// Deserializes an optional member: null and a value of another type give `None`.
@@ -126,19 +126,21 @@ struct TaskTemplate {
     reserved: Option<Arc<Resources>>,
     restart_limit: Option<Arc<RestartLimit>>,
     rest: Option<Arc<UntouchedHash>>,
+    parts: Option<Arc<TemplateParts>>,
 }
 
 impl TaskTemplate {
     fn read(text: &str, with_rest: bool) -> Self {
         let spec: TaskSpec = serde_json::from_str(text).unwrap_or_default();
-        let rest = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
+        let mut rest = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
         let image = spec.container_spec.and_then(|container| container.image).unwrap_or_default();
         Self {
             image: image.as_str().into(),
             places: Arc::new(spec_fields::places_of(image, spec.placement, spec.force_update)),
             reserved: placement_inputs::reserved(&spec.resources).map(Arc::new),
             restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Arc::new),
-            rest: rest.map(|mut spec| Arc::new(spec_fields::template_hash(&mut spec))),
+            rest: rest.as_mut().map(|spec| Arc::new(spec_fields::template_hash(spec))),
+            parts: rest.map(|spec| Arc::new(spec_fields::template_parts(&spec))),
         }
     }
 }
@@ -154,7 +156,7 @@ impl<'a> TaskDecoder<'a> {
         let body: TaskJson<'a> = serde_json::from_str(raw.get()).ok()?;
         let text = body.spec.0.map_or("null", RawValue::get);
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
-        let TaskTemplate { image, places, reserved, restart_limit, rest } = template.clone();
+        let TaskTemplate { image, places, reserved, restart_limit, rest, parts } = template.clone();
         let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
         let state = TaskState::from(clean(&status.state.text()));
         let container: Option<ContainerStatusJson<'a>> =
@@ -170,6 +172,7 @@ impl<'a> TaskDecoder<'a> {
             reserved,
             restart_limit,
             rest,
+            parts,
             desired: TaskState::from(clean(&body.desired_state.text())),
             message: self.shared(status.message),
             error: self.shared(status.err),

@@ -27,6 +27,7 @@ pub(super) const fn acts_at_once(action: Action) -> bool {
             | Action::Apply
             | Action::Acknowledge
             | Action::AcceptUnverified
+            | Action::Override
             | Action::ContinuePastFailure
             | Action::Stop
             | Action::ResumeContinue

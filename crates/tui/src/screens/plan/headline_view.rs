@@ -10,6 +10,7 @@ use crate::screens::plan::state::{AcknowledgementState, Freshness, PauseMode, Pl
 use crate::screens::plan::view::PlanView;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::width::{end, width};
+use pinnace_core::finding::Guess;
 use pinnace_core::plan::{CredentialOrigin, Plan, plural};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -225,7 +226,17 @@ impl PlanView<'_> {
 fn choices(screen: &PlanState) -> impl Iterator<Item = &'static str> {
     let sends = screen.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
     let first = screen.shown.plan.active().any(|(_, unit)| unit.starts_first());
-    [(sends, "sends your credentials"), (first, "start-first")].into_iter().filter(|(on, _)| *on).map(|(_, text)| text)
+    let stops = screen.shown.plan.active().any(|(_, unit)| unit.stops_first());
+    let overrides = !screen.shown.plan.guesses(Guess::Allowed).is_empty();
+    [
+        (sends, "sends your credentials"),
+        (first, "start-first"),
+        (stops, "stop-first"),
+        (overrides, "overrides an error"),
+    ]
+    .into_iter()
+    .filter(|(on, _)| *on)
+    .map(|(_, text)| text)
 }
 
 /// Describes what an incomplete plan waits for.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::check;
 use pinnace_core::export;
-use pinnace_core::finding::Code;
+use pinnace_core::finding::{Code, Guess};
 use pinnace_core::image::digest_of;
 use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, identity, moved, plan, plural};
 use pinnace_core::plan::{Plan, PlanKind, Scope, Unit, UnitAction, UnitObject, at_most};
@@ -144,7 +144,11 @@ impl PlanState {
     /// Plans again with another option or goal. Warnings have to be
     /// acknowledged again; the operator's other choices stay.
     pub fn choose(&mut self, one: &ClusterState, now: Time) {
+        let needed_pauses = self.needs_pauses();
         self.shown = plan(&self.goal, &self.manner, &one.world, &one.facts, now);
+        if self.needs_pauses() && !needed_pauses {
+            self.stepping = PauseMode::On;
+        }
         (self.warnings, self.read_warnings) = (AcknowledgementState::Missing, 0);
         self.at = self.at.min(self.len().saturating_sub(1));
         self.fresh = if self.shown.wants.is_empty() { Freshness::UpToDate } else { Freshness::Incomplete };
@@ -168,10 +172,21 @@ impl PlanState {
         }
         self.fresh = Freshness::UpToDate;
         self.at = self.shown.plan.units.iter().position(|unit| unit.action != UnitAction::None).unwrap_or(0);
-        let unknown = Code::RolesUnknown.name();
-        if self.shown.plan.findings.iter().any(|finding| finding.code == unknown) {
+        if self.needs_pauses() {
             self.stepping = PauseMode::On;
         }
+    }
+
+    fn needs_pauses(&self) -> bool {
+        self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
+    }
+
+    /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
+    pub(crate) fn next_guess(&self) -> Option<&str> {
+        let plan = &self.shown.plan;
+        let chosen = self.at.checked_sub(plan.units.len()).and_then(|at| plan.findings.get(at));
+        let mut all = chosen.into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
+        all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
     /// Returns the queries for what has to be learned, for the plan itself or for its staleness check.

@@ -35,6 +35,8 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Reason,
     Action::Credentials,
     Action::StartFirst,
+    Action::StopFirst,
+    Action::Override,
     Action::Newest,
     Action::SavePlan,
     Action::DetailsPane,
@@ -126,7 +128,9 @@ pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             plan.each_mut(|plan| plan.stepping = mode);
         }
         Action::Reason => crate::dialogs::update::open_line(state, FooterInputPurpose::Reason),
-        Action::Credentials | Action::StartFirst | Action::Newest => choose(state, action),
+        Action::Credentials | Action::StartFirst | Action::StopFirst | Action::Override | Action::Newest => {
+            choose(state, action);
+        }
         Action::SavePlan => save(state, effects),
         Action::DetailsPane => crate::screens::fleet::details::turn(state),
         Action::MoveUnitDown => plan.move_unit(1),
@@ -193,16 +197,17 @@ fn choose(state: &mut State, action: Action) {
     let Some(Screen::Plan(plan)) = state.screens.last_mut() else { return };
     let sends = plan.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
     let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
-    let replacing = match plan.manner.replacing {
-        UpdateOrderOption::AsItIs => UpdateOrderOption::StartFirst,
-        UpdateOrderOption::StartFirst => UpdateOrderOption::AsItIs,
-    };
+    let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
+    let replacing = if plan.manner.replacing == order { UpdateOrderOption::AsItIs } else { order };
+    let guess = plan.next_guess().map(str::to_owned);
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
     plan.each_mut(|plan| {
         let one = &mut state.clusters[plan.cluster];
         match (action, &mut plan.goal) {
             (Action::Credentials, _) => plan.manner.sending = sending,
-            (Action::StartFirst, _) => plan.manner.replacing = replacing,
+            (Action::StartFirst | Action::StopFirst, _) => plan.manner.replacing = replacing,
+            (Action::Override, _) if guess.is_none() => plan.manner.allow.clear(),
+            (Action::Override, _) => plan.manner.allow.extend(guess.clone()),
             (_, Goal::Redeploy { by, .. }) => {
                 *by = if is_same { RedeployImage::Tag } else { RedeployImage::Same };
                 forget_old(&plan.goal, one, now);

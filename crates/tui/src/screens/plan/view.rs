@@ -187,8 +187,11 @@ impl<'a> PlanView<'a> {
                 }
             }
         };
-        // Errors that block the whole plan come first: below a hundred units they would be out of sight.
+        // What concerns the whole plan comes first: below a hundred units it would be out of sight.
         findings(is_about_all, lines, &mut items);
+        if plan.findings.iter().any(Finding::leads) && !plan.units.is_empty() {
+            lines.push(Line::default());
+        }
         for (at, unit) in plan.units.iter().enumerate() {
             let from = lines.len();
             self.unit(at, unit, lines);
@@ -368,7 +371,7 @@ fn pin_changes(plan: &Plan) -> Vec<String> {
     std::iter::once(title.to_owned()).chain(changes).collect()
 }
 
-/// Returns whether a finding blocks the whole plan.
+/// Returns whether a finding blocks or questions the whole plan.
 fn is_about_all(finding: &Finding) -> bool {
-    finding.severity == Severity::Error && finding.services.is_empty()
+    finding.leads() || (finding.severity == Severity::Error && finding.services.is_empty())
 }

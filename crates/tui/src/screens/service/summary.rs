@@ -8,10 +8,11 @@ use crate::state::{ClusterState, State};
 use crate::widgets::detail_lines::{StyledText, SummaryLine, wrapped_parts};
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols as signs;
+use pinnace_core::history::describe_edits;
 use pinnace_core::history::drift;
 use pinnace_core::image::{apart, short};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKey, Service, join_paths};
+use pinnace_core::swarm::{GroupKey, Service};
 
 /// Lists the facts about a service, the most important first.
 pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey, state: &State) -> Vec<SummaryLine> {
@@ -41,7 +42,7 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
         let when = changed.at.map(|at| format!(", replaced {}", ago_in_words(state, at))).unwrap_or_default();
         let other = match service.previous_differs.len() {
             0 => String::new(),
-            _ => format!("; it also differs in {}", join_paths(&service.previous_differs)),
+            _ => format!("; it also differs in {}", describe_edits(&service.previous_differs)),
         };
         pair(
             "before",

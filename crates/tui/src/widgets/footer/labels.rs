@@ -185,6 +185,8 @@ fn plan_label(state: &State, action: Action) -> Option<&'static str> {
         Action::StepMode if plan.stepping == PauseMode::On => Some("no pauses"),
         Action::Acknowledge if plan.warnings == AcknowledgementState::Given => Some("withdraw acknowledgement"),
         Action::StartFirst if plan.manner.replacing == UpdateOrderOption::StartFirst => Some("own order"),
+        Action::StopFirst if plan.manner.replacing == UpdateOrderOption::StopFirst => Some("own order"),
+        Action::Override if plan.next_guess().is_none() => Some("withdraw override"),
         Action::Newest if matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Tag, .. }) => Some("same images"),
         _ => None,
     }

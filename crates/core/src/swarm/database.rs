@@ -1,0 +1,178 @@
+//! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
+//! servers on one directory destroy it.
+
+use super::{GroupKey, ROLE, Service, is_postgres, member_of};
+use crate::image::ImageRef;
+use crate::product::Product;
+use crate::sanitize::clean;
+
+/// A bind mount or a named volume that the tasks of a service write to.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WritableMount {
+    /// The path on the host, or the volume's name.
+    pub source: String,
+    /// The path in the container.
+    pub target: String,
+}
+
+impl WritableMount {
+    /// Returns whether two tasks of the service would get the same source. The engine expands templates in it for each task.
+    pub(crate) fn is_shared_by(&self, tasks: TaskPair) -> bool {
+        let has = |field: &str| self.source.split("{{").skip(1).any(|template| template.contains(field));
+        let is_own = has(".Task.ID") || has(".Task.Name") || (tasks == TaskPair::Replicas && has(".Task.Slot"));
+        !is_own
+    }
+}
+
+/// Two tasks of one service that run at the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TaskPair {
+    /// Tasks of different slots.
+    Replicas,
+    /// A task and the one that replaces it, which has the same slot.
+    OldAndNew,
+}
+
+/// Folders that hold no data of a database server, whatever its image.
+const NO_DATA: [&str; 7] = ["/etc", "/run", "/var/run", "/tmp", "/var/log", "/dev", "/docker-entrypoint-initdb.d"];
+
+/// A service that runs a database server.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Database<'a> {
+    service: &'a Service,
+    /// The product of its image, else of one of its mounts.
+    product: Option<&'static Product>,
+    /// Set if its image or its labels say so, and not only the target of a mount.
+    is_server: bool,
+}
+
+/// The role of a member of a database, from the label `pinnace.role`; in the order in which members are updated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MemberRole {
+    Replica,
+    /// No label, or an unknown value.
+    Unknown,
+    Primary,
+}
+
+impl MemberRole {
+    pub(crate) fn of(service: &Service) -> Self {
+        match service.label(ROLE).map(|role| role.trim().to_lowercase()).as_deref() {
+            Some("replica" | "standby" | "secondary") => Self::Replica,
+            Some("primary" | "leader" | "master") => Self::Primary,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+impl<'a> Database<'a> {
+    /// Recognizes a database by the labels of pgEdge, the label `pinnace.role`, the name of its image, or the folder that it
+    /// writes to.
+    pub(crate) fn of(service: &'a Service) -> Option<Self> {
+        let is_database = |product: &&Product| product.is_database;
+        let of_image = ImageRef::parse(service.image()).ok().and_then(|image| Product::of_image(&image));
+        let of_image = of_image.filter(is_database);
+        let of_mount = || service.storage.iter().find_map(product_in);
+        let is_server = of_image.is_some() || is_postgres(service) || MemberRole::of(service) != MemberRole::Unknown;
+        let product = of_image.or_else(of_mount);
+        (is_server || product.is_some()).then_some(Self { service, product, is_server })
+    }
+
+    /// Returns whether its owner says that it is a database. Otherwise that is a guess from names.
+    pub(crate) fn is_certain(&self) -> bool {
+        is_postgres(self.service)
+    }
+
+    /// Describes the data that two of its tasks would both write to, as a clause about the service; `None` if each has its own.
+    fn shared_data(&self, tasks: TaskPair) -> Option<String> {
+        if self.is_certain() {
+            return Some(format!("it is a PostgreSQL instance of db node {}", clean(&member_of(self.service))));
+        }
+        let mounts = &self.service.storage;
+        // Beside a known data directory, other mounts hold backups, archives or certificates.
+        let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
+        let is_in = |mount: &WritableMount, folder: &str| {
+            mount.target.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        let holds_data = |mount: &&WritableMount| match product_in(mount) {
+            None if has_known => false,
+            None => self.is_server && !NO_DATA.iter().any(|folder| is_in(mount, folder)),
+            Some(_) => true,
+        };
+        let found = mounts.iter().filter(holds_data).find(|mount| mount.is_shared_by(tasks))?;
+        Some(format!("it keeps a database in {} (`{}`)", clean(&found.target), clean(&found.source)))
+    }
+
+    /// Returns whether both may be members of one database: of one group, and of one product as far as that is known.
+    pub(crate) fn is_peer_of(&self, other: &Self) -> bool {
+        let is_same_product = match (self.product, other.product) {
+            (Some(one), Some(other)) => one.name == other.name,
+            // What has no known product is a database by its labels.
+            _ => [self, other].iter().all(|one| one.is_certain() || MemberRole::of(one.service) != MemberRole::Unknown),
+        };
+        is_same_product && GroupKey::of(self.service) == GroupKey::of(other.service)
+    }
+}
+
+fn product_in(mount: &WritableMount) -> Option<&'static Product> {
+    Product::of_data_directory(&mount.target).filter(|product| product.is_database)
+}
+
+/// Describes the database that two tasks of a service would both write to; `None` if it is none, or each has its own data.
+pub fn shared_database(service: &Service, tasks: TaskPair) -> Option<String> {
+    Database::of(service)?.shared_data(tasks)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+
+    fn with_mounts(image: &str, mounts: &[(&str, &str)]) -> Service {
+        let mount =
+            |(source, target): &(&str, &str)| WritableMount { source: (*source).into(), target: (*target).into() };
+        Service { storage: mounts.iter().map(mount).collect(), ..sample::service("web", image) }
+    }
+
+    #[test]
+    fn what_is_known_to_hold_a_database() {
+        for (image, target, holds) in [
+            ("postgres:16", "/var/lib/postgresql/data", true),
+            ("ghcr.io/acme/app:1", "/var/lib/postgresql/data", true),
+            ("ghcr.io/acme/app:1", "/var/lib/mysqlish", false),
+            ("ghcr.io/acme/app:1", "/srv/uploads", false),
+            ("ghcr.io/acme/app:1", "/data", false),
+            ("r.io/ha/patroni-postgres:16", "/pgdata", true),
+            ("redis:7", "/data", true),
+            ("redis:7", "/etc/localtime", false),
+            ("prom/postgres-exporter:1", "/cache", false),
+            ("mongo-express:1", "/data", false),
+        ] {
+            let shared = |mounts| shared_database(&with_mounts(image, mounts), TaskPair::Replicas);
+            assert_eq!(shared(&[]), None, "{image}: without a mount each task has its own data");
+            assert_eq!(shared(&[("vol", target)]).is_some(), holds, "{image} {target}");
+        }
+        let mut member = sample::service("pg-n1", "r.io/custom:1");
+        for (key, value) in [("database.id", "s"), ("component", "postgres"), ("node.name", "n1")] {
+            member.labels.insert(format!("pgedge.{key}"), value.into());
+        }
+        assert!(shared_database(&member, TaskPair::Replicas).is_some_and(|text| text.contains("db node n1")));
+    }
+
+    #[test]
+    fn a_template_in_the_source_decides_which_tasks_share_it() {
+        for (source, replicas, successor) in [
+            ("data", true, true),
+            ("{{.Service.Name}}-{{.Node.Hostname}}", true, true),
+            ("{{.Service.Name}}-{{.Task.Slot}}", false, true),
+            ("/srv/db-{{ .Task.Slot }}", false, true),
+            ("db-{{.Task.ID}}", false, false),
+            ("db.Task.Slot", true, true),
+        ] {
+            let service = with_mounts("mariadb:11", &[(source, "/var/lib/mysql"), ("backups", "/backups")]);
+            let shared =
+                [TaskPair::Replicas, TaskPair::OldAndNew].map(|tasks| shared_database(&service, tasks).is_some());
+            assert_eq!(shared, [replicas, successor], "{source}");
+        }
+    }
+}

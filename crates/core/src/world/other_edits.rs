@@ -1,0 +1,172 @@
+//! Failures that came with an edit of more than the image, such as a wrong variable. No image is to blame for them, and no
+//! other image ends them.
+
+use std::time::Duration;
+
+use super::World;
+use crate::finding::Code;
+use crate::image::same;
+use crate::journal::UnitState;
+use crate::swarm::{
+    GroupKey, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, SpecDifference, Task, TaskState, TemplateParts,
+};
+use crate::time::Time;
+
+/// An edit of a service's task template with which no task is known to have run well.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OtherEdit {
+    /// The edited parts; empty if the engine has forgotten the template before.
+    pub(crate) parts: Vec<SpecDifference>,
+    /// Set if `docker service rollback` goes back to a spec without the edit that is not known to fail.
+    pub(crate) docker_undoes: bool,
+}
+
+/// The tasks of a service that have one template, whatever their images.
+struct TemplateRuns<'a> {
+    parts: Option<&'a TemplateParts>,
+    tasks: Vec<&'a Task>,
+    /// The tasks that run well, or did.
+    good: Vec<&'a Task>,
+}
+
+/// Groups tasks by their templates.
+fn by_template<'a>(service: &Service, tasks: &'a [Task], now: Time) -> Vec<TemplateRuns<'a>> {
+    let mut all: Vec<TemplateRuns<'a>> = Vec::new();
+    for task in tasks {
+        // Comparing the hashes is quicker, and most tasks have the same.
+        let is_its = |runs: &&mut TemplateRuns<'a>| {
+            runs.tasks.first().is_some_and(|first| first.rest == task.rest) || runs.parts == task.parts.as_deref()
+        };
+        match all.iter_mut().find(is_its) {
+            Some(runs) => runs.tasks.push(task),
+            None => all.push(TemplateRuns { parts: task.parts.as_deref(), tasks: vec![task], good: Vec::new() }),
+        }
+    }
+    for runs in &mut all {
+        runs.good = good(service, &runs.tasks, now);
+    }
+    all
+}
+
+/// Returns the tasks of one template that run well, or did: for a long time, or for twice as long as any with the same image
+/// took to fail.
+fn good<'a>(service: &Service, tasks: &[&'a Task], now: Time) -> Vec<&'a Task> {
+    let life = |task: &Task| task.since.zip(task.created).map(|(end, start)| end.since(start)).unwrap_or_default();
+    let has_ended_badly =
+        |task: &Task| task.failed() || (task.state == TaskState::Complete && service.restart == RestartCondition::Any);
+    let mut needed: Vec<(&str, Duration)> = Vec::new();
+    for task in tasks.iter().filter(|task| has_ended_badly(task)) {
+        let twice = (2 * life(task)).clamp(SETTLED, LONG_RUN);
+        match needed.iter_mut().find(|(image, _)| *image == task.image) {
+            Some((_, length)) => *length = twice.max(*length),
+            None => needed.push((&task.image, twice)),
+        }
+    }
+    let is_good = |task: &&Task| {
+        let needed = needed.iter().find(|(image, _)| *image == task.image).map_or(SETTLED, |(_, length)| *length);
+        match task.state {
+            TaskState::Running => task.since.is_some_and(|since| now.since(since) >= needed),
+            TaskState::Shutdown => task.error.is_empty() && task.exit_code.is_some() && life(task) >= needed,
+            TaskState::Complete => service.mode.is_job() || !has_ended_badly(task),
+            // One that was never healthy may have taken long to be given up.
+            TaskState::Failed => {
+                life(task) >= LONG_RUN && task.exit_code.is_some() && !task.error.contains("unhealthy")
+            }
+            _ => false,
+        }
+    };
+    tasks.iter().copied().filter(is_good).collect()
+}
+
+impl TemplateRuns<'_> {
+    fn is_present(&self, service: &Service) -> bool {
+        self.tasks.iter().any(|task| task.rest.as_deref() == Some(&service.template))
+    }
+}
+
+impl World {
+    /// Returns the edit, besides that of the image, after which a service has not run well; `None` for a service that is well.
+    pub fn other_edit(&self, service: &Service) -> Option<OtherEdit> {
+        let health = self.health(&service.id)?;
+        let is_quiet = health.state == HealthState::Ok && health.restarted.is_none();
+        if is_quiet || matches!(health.state, HealthState::Finished | HealthState::Stopped | HealthState::Unknown) {
+            return None;
+        }
+        let all = by_template(service, self.tasks(&service.id), self.heard.unwrap_or_default());
+        let present = all.iter().find(|runs| runs.is_present(service));
+        if present.is_some_and(|runs| !runs.good.is_empty()) {
+            return None;
+        }
+        let last_good = all.iter().flat_map(|runs| &runs.good).max_by_key(|task| task.created);
+        let compared = present.and_then(|runs| runs.parts).zip(last_good.and_then(|task| task.parts.as_deref()));
+        let parts = match compared {
+            Some((now, before)) => now.differences(before),
+            // The engine keeps five tasks a slot: a crash loop soon leaves only the previous spec.
+            None => service.previous_differs.iter().filter(|part| part.is_in_template()).cloned().collect(),
+        };
+        if parts.is_empty() && !self.has_warned_of_edit(service) {
+            return None;
+        }
+        Some(OtherEdit { parts, docker_undoes: is_previous_spec_good(service, &all) })
+    }
+
+    /// Counts the tasks that run well with the present image and template of a service.
+    pub(crate) fn runs_well_in(&self, service: &Service) -> usize {
+        let all = by_template(service, self.tasks(&service.id), self.heard.unwrap_or_default());
+        let good = all.iter().filter(|runs| runs.is_present(service)).flat_map(|runs| &runs.good);
+        let runs = |task: &&&Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        good.filter(runs).filter(|task| task.image == service.image()).count()
+    }
+
+    /// Returns the failed tasks, among all of a service, that count against their images: a node had the image, and the
+    /// failure did not come with another edit.
+    pub(crate) fn image_failures<'a>(&self, service: &str, tasks: &'a [Task], now: Time) -> Vec<&'a Task> {
+        let failed = |task: &&Task| task.failed() && !task.lacked_its_image();
+        self.without_other_edits(service, tasks, now, failed)
+    }
+
+    /// Returns the chosen tasks of a service, except those whose template is one of several and never ran well.
+    pub(crate) fn without_other_edits<'a>(
+        &self,
+        service: &str,
+        tasks: &'a [Task],
+        now: Time,
+        is_chosen: impl Fn(&&Task) -> bool,
+    ) -> Vec<&'a Task> {
+        let chosen: Vec<&Task> = tasks.iter().filter(&is_chosen).collect();
+        let Some(service) = self.services.get(service).filter(|_| !chosen.is_empty()) else { return chosen };
+        let was_edited = service.previous_template.is_some()
+            || tasks.iter().any(|task| task.rest.as_deref().is_some_and(|rest| *rest != service.template))
+            || self.has_warned_of_edit(service);
+        if !was_edited {
+            return chosen;
+        }
+        let all = by_template(service, tasks, now);
+        let is_only = all.len() == 1 && service.previous_template.is_none() && !self.has_warned_of_edit(service);
+        let counts = |runs: &&TemplateRuns<'a>| is_only || runs.parts.is_none() || !runs.good.is_empty();
+        all.iter().filter(counts).flat_map(|runs| runs.tasks.iter().copied()).filter(is_chosen).collect()
+    }
+
+    /// Returns whether the last change of a service's image was applied despite such an edit and did not succeed, and the spec
+    /// still has the edit. That change made the engine forget the spec from before the edit.
+    fn has_warned_of_edit(&self, service: &Service) -> bool {
+        let last = self.history(&GroupKey::of(service)).newest_first().find_map(|entry| {
+            let plan = &entry.record.as_ref()?.plan;
+            let (at, unit) = plan.active().find(|(_, unit)| unit.service_id == service.id && unit.edits_image())?;
+            let is_unchanged =
+                unit.rest == service.rest && [&unit.from, &unit.to].iter().any(|end| same(&end.image, service.image()));
+            Some(is_unchanged && entry.unit_state(at) != UnitState::Done && plan.finds(Code::OtherEdit, &unit.service))
+        });
+        last == Some(true)
+    }
+}
+
+/// Returns whether the engine's previous spec has another template, and ran well, or at least is not known to have failed.
+fn is_previous_spec_good(service: &Service, all: &[TemplateRuns<'_>]) -> bool {
+    let (Some(template), Some(previous)) = (&service.previous_template, &service.previous) else { return false };
+    let is_of_it = |task: &&Task| task.rest.as_deref() == Some(template) && task.image == previous.image;
+    let tasks = || all.iter().flat_map(|runs| runs.tasks.iter().copied());
+    let good: Vec<&Task> = all.iter().flat_map(|runs| runs.good.iter().copied()).collect();
+    let its: Vec<&Task> = tasks().filter(is_of_it).collect();
+    good.iter().any(is_of_it) || (!its.iter().any(|task| task.failed()) && (!its.is_empty() || good.is_empty()))
+}

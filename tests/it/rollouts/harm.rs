@@ -1,0 +1,64 @@
+//! Plans that would make things worse on a real swarm, and the ways out that their hints name.
+
+use super::*;
+use crate::lab::part;
+
+/// Runs until it is stopped, and logs how many servers have a file in the data directory once it has added its own.
+const SERVER: &str = r#"cd /var/lib/postgresql/data; trap "rm $(hostname); exit 0" TERM; touch $(hostname);
+    echo servers=$(ls | wc -l); sleep 999 & wait"#;
+
+/// Returns the most servers that were on the data directory at once.
+fn most_servers(lab: &Lab, service: &str) -> String {
+    docker(lab, &["service", "logs", "--raw", service]).lines().max().unwrap_or_default().to_owned()
+}
+
+#[test]
+fn a_start_first_database_gets_one_server_at_a_time() {
+    let Some(lab) = Lab::get() else { return };
+    let [old, new] = ["16.3", "16.4"].map(|tag| lab.push(&format!("it/harm/postgres:{tag}"), "sleep", &[]));
+    let group = Group::new(&lab, "stack", |name| {
+        let mut spec = part(name, "db", &old.pinned(), 1);
+        spec["UpdateConfig"] = json!({"Parallelism": 1, "Monitor": 1_000_000_000, "Order": "start-first"});
+        spec["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==node-1"]});
+        let container = &mut spec["TaskTemplate"]["ContainerSpec"];
+        container["Command"] = json!(["sh", "-c", SERVER]);
+        let source = format!("{name}-{{{{.Task.Slot}}}}");
+        container["Mounts"] = json!([{"Type": "volume", "Source": source, "Target": "/var/lib/postgresql/data"}]);
+        vec![spec]
+    });
+    group.wait_until_up();
+    let (program, service, pin) = (lab.program(1), &group.services[0], format!("db={}", new.text));
+    let apply = ["apply", &group.name, "--pin", &pin, "--settle", "1", "--ack"];
+    assert!(program.run(&apply).exit(1).out.contains("error database-start-first"));
+    program.run(&[&apply[..], &["--stop-first"]].concat()).exit(0);
+    program.run(&["rollback", &group.name, "--to", &old.text, "--settle", "1", "--ack"]).exit(0);
+    assert_eq!(most_servers(&lab, service), "servers=1");
+    // What the error prevents: a task has the slot, and so the volume, of the one that it replaces.
+    docker(&lab, &["service", "update", "--detach", "--force", "--update-order", "start-first", service]);
+    wait_for("two servers", 60, || (most_servers(&lab, service) == "servers=2").then_some(()));
+}
+
+#[test]
+fn a_wrong_variable_is_undone_as_the_warning_says() {
+    let Some(lab) = Lab::get() else { return };
+    let [old, new] = ["1.0.0", "1.1.0"].map(|tag| lab.push(&format!("it/harm/app:{tag}"), "sleep", &[]));
+    let group = Group::new(&lab, "stack", |name| {
+        let mut spec = part(name, "web", &old.pinned(), 2);
+        spec["UpdateConfig"] = json!({"Parallelism": 1, "Delay": 3_000_000_000_u64, "Monitor": 3_000_000_000_u64});
+        spec["TaskTemplate"]["ContainerSpec"]["Command"] = json!(["sh", "-c", r#"[ -z "$DB_URL" ] && exec /behave"#]);
+        vec![spec]
+    });
+    group.wait_until_up();
+    let (program, service) = (lab.program(2), &group.services[0]);
+    program.run(&["apply", &group.name, "--pin", &format!("web={}", new.text), "--settle", "1"]).exit(0);
+    wait_for("the end of the rollout", 60, || (state(&lab, &group) == "completed").then_some(()));
+    docker(&lab, &["service", "update", "--detach", "--env-add", "DB_URL=hunter2", service]);
+    wait_for("the rollout to be paused", 60, || (state(&lab, &group) == "paused").then_some(()));
+    let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
+    assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
+    assert!(said.out.contains(&format!("`docker service rollback {service}`")), "{}", said.out);
+    docker(&lab, &["service", "rollback", "--detach", service]);
+    wait_for("Docker's rollback", 60, || (state(&lab, &group) == "rollback_completed").then_some(()));
+    group.wait_until_up();
+    assert_eq!(lab.engine(1).image(service), new.pinned());
+}
