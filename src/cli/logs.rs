@@ -9,11 +9,12 @@ use super::Exit;
 use super::args::LogsArgs;
 use super::out::Out;
 use super::session::{CliContext, Failure, Session, offset, usage};
-use pinnace_core::logs::{LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
+use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector::{self, NameMatchError};
 use pinnace_core::shared_code::SharedSort as _;
+use pinnace_core::size::size;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::wire::v1::LogLineOutput;
 use pinnace_core::world::World;
@@ -50,7 +51,16 @@ pub async fn run(stage: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         read_logs(&docker, &request, report).await
     };
     let wanted = args.grep.as_ref().map(|text| text.to_lowercase()).unwrap_or_default();
-    let mut printer = LogPrinter { out: &session.out, clock, wanted, slot, json: args.json, read: 0, printed: 0 };
+    let mut printer = LogPrinter {
+        out: &session.out,
+        clock,
+        wanted,
+        slot,
+        json: args.json,
+        read: 0,
+        printed: 0,
+        has_warned_of_cut: false,
+    };
     {
         let mut print = std::pin::pin!(printer.print_all(news));
         let read = tokio::select! {
@@ -89,6 +99,7 @@ struct LogPrinter<'a> {
     json: bool,
     read: usize,
     printed: usize,
+    has_warned_of_cut: bool,
 }
 
 impl LogPrinter<'_> {
@@ -150,6 +161,12 @@ impl LogPrinter<'_> {
             }
             self.read += 1;
             if !self.wanted.is_empty() && find(line.text.as_str(), &self.wanted, 0).is_none() {
+                if line.text.is_cut() && !std::mem::replace(&mut self.has_warned_of_cut, true) {
+                    let most = size(LONGEST_LINE as u64);
+                    self.out.note(&format!(
+                        "warning: some lines are longer than {most}; only their first {most} was searched"
+                    ));
+                }
                 continue;
             }
             self.printed += 1;

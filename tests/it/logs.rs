@@ -1,6 +1,6 @@
 //! `pinnace logs` on a real swarm.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::lab::{Group, Lab, part, wait_for};
 
@@ -27,4 +27,40 @@ fn the_logs_of_a_stack_with_a_service_that_fails() {
     assert!(!said.out.is_empty() && said.out.lines().all(|line| line.contains("_web.") && line.contains(" line 1")));
     let said = logs(&["--since", "2s"]);
     assert!(said.out.lines().filter(|line| line.contains("_web.")).count() <= 12, "{}", said.out);
+}
+
+/// Writes equal pieces, a line that the other stream interrupts, and one without an end.
+const LONG_LINES: &str = r#"n() { head -c $1 /dev/zero | tr '\0' $2; }
+echo "$(n 16380 x)order-4711"; echo "$(n 100000 Q)"; n 20000 O; echo between >&2; echo; n 16384 Z; sleep 999"#;
+
+#[test]
+fn long_lines_are_whole_with_and_without_a_terminal() {
+    let Some(lab) = Lab::get() else { return };
+    let image = lab.push("it/logs/long:1", "sleep", &[]);
+    let group = Group::new(&lab, "stack", |name| {
+        let service = |(service, has_terminal): (&str, bool)| {
+            let mut spec = part(name, service, &image.text, 2);
+            let container = &mut spec["TaskTemplate"]["ContainerSpec"];
+            container["Command"] = json!(["sh", "-c", LONG_LINES]);
+            container["TTY"] = has_terminal.into();
+            spec
+        };
+        [("piped", false), ("terminal", true)].map(service).into()
+    });
+    let (order, equal, unfinished) =
+        ("x".repeat(16_380) + "order-4711", "Q".repeat(100_000), "Z".repeat(16_384) + "… (unfinished line)");
+    let interrupted = "O".repeat(20_000);
+    let together = format!("{interrupted}between");
+    for (service, middle) in group.services.iter().zip([["between", &interrupted], [&together, ""]]) {
+        let mut texts = wait_for("the last line of both tasks", 60, || {
+            let out = lab.program(2).run(&["logs", service, "--json"]).exit(0).out;
+            let text = |line: &str| serde_json::from_str::<Value>(line).unwrap()["text"].as_str().unwrap().to_owned();
+            let texts: Vec<String> = out.lines().map(text).collect();
+            (texts.iter().filter(|text| text.contains('Z')).count() == 2).then_some(texts)
+        });
+        let mut expected = [&order, &equal, middle[0], middle[1], &unfinished].repeat(2);
+        texts.sort();
+        expected.sort_unstable();
+        assert!(texts == expected, "{service}: lines of {:?} bytes", texts.iter().map(String::len).collect::<Vec<_>>());
+    }
 }

@@ -194,3 +194,75 @@ async fn a_change_shows_the_last_lines_of_the_task_that_failed_first() {
     })
     .await;
 }
+
+/// Returns a swarm whose service `long` has two tasks that write a line of `length` bytes every ten seconds: `xx…xend`.
+fn with_long_lines(length: usize) -> Swarm {
+    let image = format!("[[image]]\nref = '{HUB}/app:long'\nbehaviour = 'long-lines:{length}'\n");
+    Swarm::of(&format!("{CHATTY}{image}[[service]]\nname = 'long'\nimage = '{HUB}/app:long'\nreplicas = 2\n"))
+}
+
+/// Returns the lines that `logs --json` printed.
+fn parsed(out: &str) -> Vec<LogLineOutput> {
+    out.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_long_line_is_whole_and_found_across_its_cuts() {
+    // The last cut goes through `end`, or lies behind it.
+    for length in [3 * 16_384 + 2, 16_384] {
+        let operator = with_long_lines(length).at("node-1");
+        let said = operator.run(&["logs", "long", "--since", "20s", "--grep", "xend", "--json"]).await.exit(0);
+        let lengths: Vec<usize> = parsed(&said.out).iter().map(|line| line.text.len()).collect();
+        assert_eq!((lengths, said.err.as_str()), (vec![length; 4], ""));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_line_above_the_limit_says_where_it_is_cut() {
+    let operator = with_long_lines(2_000_000).at("node-1");
+    let said = operator.run(&["logs", "long.1", "--since", "10s"]).await.exit(0);
+    assert!(said.out.ends_with("x… (cut at 1 MB; 2 MB in all)\n") && said.out.lines().count() == 1);
+    let said = operator.run(&["logs", "long.1", "--since", "10s", "--grep", "xend"]).await.exit(0);
+    assert!(said.out.is_empty() && said.err.contains("only their first 1 MB was searched"), "{}", said.err);
+}
+
+#[tokio::test(start_paused = true)]
+async fn long_lines_are_followed_through_a_reconnect_each_once() {
+    let swarm = with_long_lines(50_000);
+    // Only the simulator's own connections break with its daemon.
+    let (mut operator, sim) = (swarm.at("node-1"), Arc::clone(&swarm.sim));
+    let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| connect(&sim, ServerKind::Engine(None))));
+    operator.given.cluster = cluster_at(&swarm.sim, host, false);
+    let kept = Arc::default();
+    let args = ["pinnace", "logs", "long", "--follow", "--since", "20s", "--json"];
+    let verb = run_on(&args, Out::Kept(Arc::clone(&kept)), operator.given.clone());
+    let outage = async {
+        for (seconds, fault) in [(15, Fault::DaemonGone), (25, Fault::DaemonBack)] {
+            tokio::time::sleep(Duration::from_secs(seconds)).await;
+            swarm.fault(fault);
+        }
+        tokio::time::sleep(Duration::from_secs(20)).await;
+    };
+    tokio::select! { exit = verb => panic!("{exit:?}"), () = outage => {} }
+    let (out, err) = kept.lock().unwrap().clone();
+    assert!(err.contains("lines missing from long"), "the stream broke: {err}");
+    let lines = parsed(&out);
+    assert!(lines.iter().all(|line| line.text.len() == 50_000));
+    let times: Vec<i64> = lines.iter().filter(|line| line.slot == Some(1)).map(|line| line.at.unwrap().0).collect();
+    let is_next = |pair: &[i64]| (9000..11_000).contains(&(pair[1] - pair[0]));
+    assert!(times.len() >= 7 && times.windows(2).all(is_next), "{times:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_finds_a_word_across_the_cut_of_a_long_line() {
+    let operator = with_long_lines(16_384 + 2).at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the service", 20, |screen| screen.contains("long")).await;
+    desk.press("/");
+    desk.key_in("long\n");
+    desk.press("l &");
+    desk.key_in("xend\n");
+    desk.wait("the lines with the word", 20, |screen| screen.contains("xxxxxxxx…")).await;
+    desk.press("w");
+    desk.wait("the end of a line", 20, |screen| screen.replace([' ', '\n'], "").contains("xxend")).await;
+}

@@ -5,11 +5,15 @@
 
 use crate::sanitize::clean_styled;
 
+/// The most bytes that are kept of a log line.
+pub const LONGEST_LINE: usize = 1_000_000;
+
 /// A cleaned text with the places at which its style changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StyledText {
     text: Box<str>,
     styles: Box<[TextStyle]>,
+    is_cut: bool,
 }
 
 /// The style of a text from a place on, up to the next one.
@@ -48,7 +52,7 @@ impl StyledText {
                 styles.push(next);
             }
         });
-        Self { text: text.into(), styles: styles.into() }
+        Self { text: text.into(), styles: styles.into(), is_cut: false }
     }
 
     /// Returns the text.
@@ -61,14 +65,21 @@ impl StyledText {
         &self.styles
     }
 
-    /// Cuts the text to about `most` bytes, and says how long it was.
+    /// Appends a remark of pinnace's own, as `… (NOTE)`.
     #[must_use]
-    pub fn cut(self, most: usize) -> Self {
-        if self.text.len() <= most {
-            return self;
-        }
-        let styles = self.styles.iter().copied().filter(|style| style.from as usize <= most).collect();
-        Self { text: crate::sanitize::cut(self.text.into(), most).into(), styles }
+    pub fn with_note(self, note: &str) -> Self {
+        Self { text: format!("{}… ({note})", self.text).into(), ..self }
+    }
+
+    /// Marks the text as the beginning of a line that was too long, and appends a remark that says so.
+    #[must_use]
+    pub fn cut_with_note(self, note: &str) -> Self {
+        Self { is_cut: true, ..self.with_note(note) }
+    }
+
+    /// Returns whether the line was longer than this text.
+    pub fn is_cut(&self) -> bool {
+        self.is_cut
     }
 
     /// Returns the memory that the text takes, in bytes.
@@ -189,13 +200,6 @@ mod tests {
         ] {
             assert_eq!(styled(text), (plain.to_owned(), styles), "{text:?}");
         }
-    }
-
-    #[test]
-    fn a_cut_text_says_its_length() {
-        let cut = StyledText::read(&format!("\x1b[31m{}\x1b[32mtail", "x".repeat(90))).cut(10);
-        assert_eq!(cut.as_str(), "xxxxxxxxxx… (94 B in all)");
-        assert_eq!(cut.styles().len(), 1);
     }
 
     proptest::proptest! {

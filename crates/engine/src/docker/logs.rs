@@ -2,23 +2,37 @@
 //!
 //! bollard is not used here: it panics on frames of type 3, by which an engine reports within a successful answer
 //! that the logs of a node are unavailable (observed on 26.1), and it cannot request details.
+//!
+//! An engine stores a long line in pieces of 16 KiB, and sends each with the time and details of the whole line in front. Only
+//! the last one ends with a line break. In the log of a terminal, which has no frames, nothing else separates them (observed on
+//! 28.5, with the drivers `json-file` and `local`).
 
 use std::collections::VecDeque;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+use std::time::Duration;
 
-use bytes::{Buf as _, BytesMut};
+use bytes::{Buf as _, Bytes, BytesMut};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use tokio::time::timeout;
 
 use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::http_client::{LongRequest, LongTurn};
-use pinnace_core::logs::{LogOrigin, StyledText};
+use pinnace_core::logs::LogOrigin;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 
-/// The maximum length of a line or frame, in bytes; the rest is cut off.
+/// The most bytes that are held while the end of a piece is awaited.
 const MOST: usize = 1 << 20;
+/// The length at which an engine cuts a line, in bytes.
+const PIECE: usize = 16 << 10;
+/// The length of the time in front of a piece: RFC 3339 with nine decimals.
+const TIME: usize = 30;
+/// The detail that names the task.
+const TASK: &str = "com.docker.swarm.task.id=";
+/// The silence after which a piece in the log of a terminal counts as complete.
+const PAUSE: Duration = Duration::from_secs(2);
 
 /// The service or task whose log is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,9 +54,9 @@ pub struct LogRange {
     pub follow: bool,
 }
 
-/// One log line with its origin, time and text.
+/// A line as the engine stores it: a short line, or one piece of a long one.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogLine {
+pub struct LogPiece {
     pub source: LogOrigin,
     /// The time by this machine's clock; `None` where the line has none.
     pub at: Option<Time>,
@@ -50,9 +64,13 @@ pub struct LogLine {
     pub task: Option<String>,
     /// The node's id, where the engine states it.
     pub node: Option<String>,
-    /// The text of the line, cleaned, with its colours.
-    pub text: StyledText,
-    /// The hash of the line as received, with its time to the nanosecond.
+    /// The text as received, without the line break. It may end inside a character or an escape sequence.
+    pub text: Bytes,
+    /// Set if the line goes on in another piece.
+    pub is_partial: bool,
+    /// The hash of the stream, the task and the time to the nanosecond, which the pieces of one line share.
+    pub line: u64,
+    /// The hash of `line` and the text. Two pieces of a line may have the same one.
     pub hash: u64,
 }
 
@@ -62,7 +80,7 @@ pub struct LogStream {
     body: Incoming,
     left: BytesMut,
     framed: Option<bool>,
-    ready: VecDeque<LogLine>,
+    ready: VecDeque<LogPiece>,
     over: bool,
     docker: Docker,
     _turn: LongTurn,
@@ -112,20 +130,29 @@ impl Docker {
 }
 
 impl LogStream {
-    /// Returns the next line; `None` at the end. Safe to cancel.
+    /// Returns the next piece; `None` at the end. Safe to cancel.
     ///
     /// # Errors
     /// A fault if the connection breaks; the stream then yields nothing more.
-    pub async fn next(&mut self) -> Option<Result<LogLine, DockerError>> {
+    pub async fn next(&mut self) -> Option<Result<LogPiece, DockerError>> {
         loop {
-            if let Some(line) = self.ready.pop_front() {
-                let at = self.docker.local(line.at);
-                return Some(Ok(LogLine { at, ..line }));
+            if let Some(piece) = self.ready.pop_front() {
+                let at = self.docker.local(piece.at);
+                return Some(Ok(LogPiece { at, ..piece }));
             }
             if self.over {
                 return None;
             }
-            match self.body.frame().await {
+            let frame = if self.framed == Some(false) && self.left.len() > PIECE {
+                let Ok(frame) = timeout(PAUSE, self.body.frame()).await else {
+                    self.take(true);
+                    continue;
+                };
+                frame
+            } else {
+                self.body.frame().await
+            };
+            match frame {
                 None => {
                     self.over = true;
                     self.take(true);
@@ -168,66 +195,108 @@ impl LogStream {
                 _ => LogOrigin::Out,
             };
             self.left.advance(8);
-            let text = self.left.split_to(length.min(self.left.len()));
-            let text = String::from_utf8_lossy(&text);
-            self.ready.extend(text.trim_end_matches('\n').split('\n').map(|line| read(source, line)));
+            let mut frame = self.left.split_to(length.min(self.left.len())).freeze();
+            while !frame.is_empty() {
+                let end = frame.iter().position(|byte| *byte == b'\n').map_or(frame.len(), |at| at + 1);
+                self.ready.push_back(read(source, &frame.split_to(end)));
+            }
         }
     }
 
     fn take_lines(&mut self, last: bool) {
-        while let Some(end) = self.left.iter().position(|byte| *byte == b'\n') {
-            let line = self.left.split_to(end + 1);
-            self.ready.push_back(read(LogOrigin::Out, &String::from_utf8_lossy(&line)));
+        while let Some(end) = piece_end(&self.left) {
+            self.ready.push_back(read(LogOrigin::Out, &self.left.split_to(end).freeze()));
         }
         if !self.left.is_empty() && (last || self.left.len() > MOST) {
-            let line = self.left.split();
-            self.ready.push_back(read(LogOrigin::Out, &String::from_utf8_lossy(&line)));
+            self.ready.push_back(read(LogOrigin::Out, &self.left.split().freeze()));
         }
     }
 }
 
-/// Parses `TIME KEY=VALUE,… TEXT`; a missing time or missing details are accepted.
-fn read(source: LogOrigin, line: &str) -> LogLine {
+/// Finds the end of the first piece in the log of a terminal: behind its line break, or where the next piece begins.
+fn piece_end(bytes: &[u8]) -> Option<usize> {
+    let has_header = |at: usize| {
+        let rest = &bytes[at..];
+        rest.get(TIME - 1..=TIME) == Some(b"Z ")
+            && parse_time(&rest[..TIME]).is_some()
+            && first_word(&rest[TIME + 1..]).is_some_and(|(details, _)| parse_details(details).is_some())
+    };
+    // No piece is shorter, so a program that prints the log of another one keeps its lines.
+    (0..bytes.len())
+        .find_map(|at| if bytes[at] == b'\n' { Some(at + 1) } else { (at > PIECE && has_header(at)).then_some(at) })
+}
+
+/// Splits at the first blank.
+fn first_word(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    bytes.iter().position(|byte| *byte == b' ').map(|at| (&bytes[..at], &bytes[at + 1..]))
+}
+
+fn parse_time(word: &[u8]) -> Option<Time> {
+    Time::parse(str::from_utf8(word).ok()?)
+}
+
+fn parse_details(word: &[u8]) -> Option<&str> {
+    str::from_utf8(word).ok().filter(|details| details.contains(TASK))
+}
+
+fn hash_of(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
-    line.hash(&mut hasher);
-    let mut read =
-        LogLine { source, at: None, task: None, node: None, text: StyledText::default(), hash: hasher.finish() };
-    let mut rest = line;
-    if let Some((time, after)) = rest.split_once(' ')
-        && let Some(at) = Time::parse(time)
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// Parses `TIME KEY=VALUE,… TEXT`; a missing time or missing details are accepted.
+fn read(source: LogOrigin, received: &Bytes) -> LogPiece {
+    let (mut at, mut details, mut rest) = (None, "", &received[..]);
+    if let Some((word, after)) = first_word(rest)
+        && let Some(time) = parse_time(word)
     {
-        read.at = Some(at);
-        rest = after;
+        (at, rest) = (Some(time), after);
     }
-    if let Some((details, after)) = rest.split_once(' ')
-        && details.contains("com.docker.swarm.task.id=")
+    if let Some((word, after)) = first_word(rest)
+        && let Some(found) = parse_details(word)
     {
-        for pair in details.split(',') {
-            match pair.split_once('=') {
-                Some(("com.docker.swarm.task.id", id)) => read.task = Some(clean(id)),
-                Some(("com.docker.swarm.node.id", id)) => read.node = Some(clean(id)),
-                _ => {}
-            }
-        }
-        rest = after;
+        (details, rest) = (found, after);
     }
-    read.text = StyledText::read(rest.trim_end_matches('\r'));
-    read
+    let detail = |key: &str| details.split(',').find_map(|pair| pair.strip_prefix(key)).map(clean);
+    let line = hash_of((source == LogOrigin::Err, &received[..received.len() - rest.len()]));
+    let text = rest.strip_suffix(b"\n");
+    LogPiece {
+        source,
+        at,
+        task: detail(TASK),
+        node: detail("com.docker.swarm.node.id="),
+        text: received.slice_ref(text.unwrap_or(rest)),
+        // A short piece without a line break is the last output of a container.
+        is_partial: text.is_none() && rest.len() >= PIECE,
+        line,
+        hash: hash_of((line, rest)),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const HEADER: &str = "2026-11-20T10:35:22.645649797Z com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=t ";
+
     #[test]
     fn a_line_with_details() {
-        let line = read(
-            LogOrigin::Out,
-            "2026-11-20T10:35:22.645649797Z com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=t \u{1b}[1mup\u{1b}[0m 3",
-        );
+        let line = read(LogOrigin::Out, &format!("{HEADER}up 3\n").into());
         assert_eq!(line.at.unwrap().to_string(), "2026-11-20T10:35:22.645Z");
-        assert_eq!((line.task.as_deref(), line.node.as_deref(), line.text.as_str()), (Some("t"), Some("n"), "up 3"));
-        let told = read(LogOrigin::Engine, "Error grabbing logs: rpc error");
-        assert_eq!((told.at, told.text.as_str()), (None, "Error grabbing logs: rpc error"));
+        assert_eq!((line.task.as_deref(), line.node.as_deref(), &line.text[..]), (Some("t"), Some("n"), &b"up 3"[..]));
+        let report = read(LogOrigin::Engine, &"Error grabbing logs: rpc error".into());
+        assert_eq!((report.at, &report.text[..]), (None, &b"Error grabbing logs: rpc error"[..]));
+        assert!(!line.is_partial && !report.is_partial);
+    }
+
+    #[test]
+    fn a_piece_in_the_log_of_a_terminal_ends_where_the_next_begins() {
+        let piece = format!("{HEADER}{}", "x".repeat(PIECE));
+        assert_eq!(piece_end(piece.as_bytes()), None);
+        assert_eq!(piece_end(format!("{piece}{HEADER}end\r\n").as_bytes()), Some(piece.len()));
+        assert!(read(LogOrigin::Out, &piece.into()).is_partial);
+        let quoting = format!("{HEADER}another log says {HEADER}up\r\n");
+        assert_eq!(piece_end(quoting.as_bytes()), Some(quoting.len()));
     }
 }

@@ -46,7 +46,7 @@ pub use contexts::ContextList;
 pub use endpoint::{Endpoint, EndpointInputs, EngineAddress, SshEngine};
 pub use error::DockerError;
 pub(crate) use events::{Event, EventStream};
-pub(crate) use logs::{LogLine, LogStream};
+pub(crate) use logs::{LogPiece, LogStream};
 pub use logs::{LogRange, LogTarget};
 pub use node_update::NodeRevision;
 pub(crate) use node_update::ObjectRevision;

@@ -298,7 +298,7 @@ async fn configs_are_read_and_written() {
     assert!(docker.config("x").await.unwrap_err().is_not_found());
 }
 
-async fn lines(mut logs: LogStream) -> Vec<super::logs::LogLine> {
+async fn lines(mut logs: LogStream) -> Vec<super::logs::LogPiece> {
     let mut lines = Vec::new();
     while let Some(line) = logs.next().await {
         lines.push(line.unwrap());
@@ -318,13 +318,11 @@ async fn logs_with_and_without_frames() {
     });
     let docker = server.docker(true);
     let down = lines(docker.logs(LogTarget::Service("down"), LogRange::default()).await.unwrap()).await;
-    assert!(down[0].source == LogOrigin::Engine && down[0].text.as_str().contains("incomplete log stream"), "{down:?}");
+    let report = String::from_utf8_lossy(&down[0].text);
+    assert!(down[0].source == LogOrigin::Engine && report.contains("incomplete log stream"), "{down:?}");
     let framed = lines(docker.logs(LogTarget::Service("x"), LogRange::default()).await.unwrap()).await;
     assert!(framed.iter().all(|line| line.at.is_some() && line.task.is_some() && line.node.is_some()), "{framed:?}");
-    assert!(
-        framed.iter().any(|line| line.source == LogOrigin::Err)
-            && framed.iter().any(|line| line.text.as_str() == "out 3")
-    );
+    assert!(framed.iter().any(|line| line.source == LogOrigin::Err) && framed.iter().any(|line| line.text == "out 3"));
     let tty = lines(docker.logs(LogTarget::Task("tty"), LogRange::default()).await.unwrap()).await;
     assert!(!tty.is_empty() && tty.iter().all(|line| line.source == LogOrigin::Out), "{tty:?}");
 }

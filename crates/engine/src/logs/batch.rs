@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use crate::docker::{DockerError, LogLine, LogStream};
+use crate::docker::{DockerError, LogPiece, LogStream};
 
 /// The time in which lines are collected after the first one.
 const MOMENT: Duration = Duration::from_millis(50);
@@ -25,7 +25,7 @@ pub(super) enum BatchEnd {
 }
 
 /// Waits for a line, and collects those that follow it closely.
-pub(super) async fn next_batch(stream: &mut LogStream, wait: Duration) -> (Vec<LogLine>, BatchEnd) {
+pub(super) async fn next_batch(stream: &mut LogStream, wait: Duration) -> (Vec<LogPiece>, BatchEnd) {
     let mut lines = Vec::new();
     let mut until = Instant::now() + wait;
     loop {

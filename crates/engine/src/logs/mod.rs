@@ -3,21 +3,24 @@
 //! A node that does not answer holds up nothing but the end of a stream, so it is found separately, and reported.
 
 mod batch;
+mod joiner;
+mod repeats;
 mod task_directory;
 
-use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::{Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::docker::{Docker, DockerError, LogLine, LogRange, LogTarget};
+use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogTarget};
 use batch::{BatchEnd, next_batch};
-use pinnace_core::logs::{LogEntry, LogNews, LogOrigin};
+use joiner::{LineJoiner, LogLine};
+use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
 use pinnace_core::time::Time;
+use repeats::{REPEATED, RepeatFilter};
 use task_directory::{DirectoryUpdate, TaskDirectory};
 
 /// The most streams at a time. One more is for the services that have none: they are read again and again.
@@ -32,8 +35,10 @@ const LOOK: Duration = Duration::from_secs(10);
 const AGAIN: Duration = Duration::from_secs(3);
 /// The silence that ends the lines which existed at the beginning.
 const SETTLED: Duration = Duration::from_millis(500);
-/// The most lines of each task that are read again when a stream is opened again.
-const REPEATED: u32 = 1000;
+/// The time for which the rest of a long line is awaited; then its beginning is shown without it.
+const REST: Duration = Duration::from_secs(5);
+/// The most bytes that are kept of each of a task's last lines, which are shown as an excerpt.
+const EXCERPT: usize = 8000;
 /// The number of existing lines of all tasks that are read unless the request names a number or a time.
 const TAIL: u32 = 50_000;
 
@@ -95,12 +100,14 @@ pub async fn last_lines(docker: &Docker, task: &str, most: u32) -> Result<Vec<Lo
     let turn = docker.log_turn(range).await;
     let read = async {
         let mut stream = docker.logs_in_turn(turn, LogTarget::Task(task), range).await?;
-        let mut lines = Vec::new();
-        while let Some(line) = stream.next().await {
-            let LogLine { source, at, text, .. } = line?;
-            lines.push(LogEntry { at, task: std::sync::Arc::default(), origin: source, text });
+        let (mut joiner, mut lines) = (LineJoiner::new(EXCERPT), Vec::new());
+        while let Some(piece) = stream.next().await {
+            joiner.push(piece?, &mut lines);
         }
-        Ok(lines)
+        lines.extend(joiner.release(Instant::now()));
+        let entry =
+            |line: LogLine| LogEntry { at: line.at, task: Arc::default(), origin: line.source, text: line.text };
+        Ok(lines.into_iter().map(entry).collect())
     };
     timeout(SILENCE, read).await.unwrap_or_else(|_| Err(DockerError::bad("reading logs", "its node does not answer")))
 }
@@ -119,31 +126,14 @@ struct LogReader<'a, F> {
 }
 
 /// The progress of reading one service.
-#[derive(Default)]
 struct ServiceProgress {
     /// Set once the existing lines were read.
     is_settled: bool,
     /// The time of the newest line.
     newest: Option<Time>,
-    /// The last lines of each task, by their hashes: a stream that is opened again repeats some.
-    known: BTreeMap<String, (Option<Time>, VecDeque<u64>)>,
-}
-
-impl ServiceProgress {
-    /// Notes a line; returns whether it is a new one.
-    fn note(&mut self, line: &LogLine) -> bool {
-        let (newest, hashes) = self.known.entry(line.task.clone().unwrap_or_default()).or_default();
-        if line.at <= *newest && hashes.contains(&line.hash) {
-            return false;
-        }
-        hashes.push_back(line.hash);
-        if hashes.len() > REPEATED as usize {
-            hashes.pop_front();
-        }
-        *newest = line.at.max(*newest);
-        self.newest = line.at.max(self.newest);
-        true
-    }
+    repeats: RepeatFilter,
+    /// It outlives a stream, which may break in the middle of a line.
+    joiner: LineJoiner,
 }
 
 impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
@@ -159,17 +149,22 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 
     /// Reads the log of a service to its end; when following, until the service is gone.
     async fn read_service(&self, service: &str) -> Result<(), DockerError> {
-        let mut progress = ServiceProgress::default();
+        let (repeats, joiner) = (RepeatFilter::default(), LineJoiner::new(LONGEST_LINE));
+        let mut progress = ServiceProgress { is_settled: false, newest: None, repeats, joiner };
         let permit =
             if self.request.follow { self.streams.try_acquire().ok() } else { self.streams.acquire().await.ok() };
         loop {
             let poll = if permit.is_none() { self.polls.acquire().await.ok() } else { None };
             let done = self.read_stream(service, self.request.follow && permit.is_some(), &mut progress).await;
             drop(poll);
+            let is_last = !self.request.follow || done.as_ref().is_err_and(DockerError::is_not_found);
+            if is_last {
+                let unfinished = progress.joiner.release(Instant::now());
+                self.report_lines(service, unfinished, &progress).await;
+            }
             self.settle(&mut progress);
             match done {
-                Err(fault) if !self.request.follow || fault.is_not_found() => return Err(fault),
-                _ if !self.request.follow => return Ok(()),
+                _ if is_last => return done,
                 Err(fault) => self.set_gap(service, Some(&fault.to_string())),
                 Ok(()) => {}
             }
@@ -186,7 +181,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     ) -> Result<(), DockerError> {
         let mut stream = self.docker.logs(LogTarget::Service(service), self.range(follow, progress)).await?;
         self.set_gap(service, None);
-        let opened = self.docker.clock().now();
+        progress.repeats.reopen();
+        let (opened, began) = (self.docker.clock().now(), Instant::now());
         let mut has_lines = false;
         let mut recovered = self.recovered.subscribe();
         loop {
@@ -194,17 +190,23 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 (false, _) => SILENCE,
                 (true, false) if has_lines => SETTLED,
                 (true, false) => SETTLED * 4,
+                (true, true) if progress.joiner.is_waiting() => REST,
                 (true, true) => Duration::from_secs(86_400),
             };
-            let (lines, end) = tokio::select! {
+            let (pieces, end) = tokio::select! {
                 batch = next_batch(&mut stream, wait) => batch,
                 // A stream has no more lines of a node that was away; the next one repeats what is lost here.
                 _ = recovered.changed() => return Ok(()),
             };
-            has_lines |= !lines.is_empty();
-            let is_fresh = !lines.is_empty() && lines.iter().all(|line| line.at >= Some(opened));
+            has_lines |= !pieces.is_empty();
+            let is_fresh = !pieces.is_empty() && pieces.iter().all(|piece| piece.at >= Some(opened));
             if follow && (is_fresh || matches!(end, BatchEnd::Silence)) {
                 self.settle(progress);
+            }
+            let mut lines = self.join(service, pieces, progress);
+            // A stream that was just opened again may still bring the rest of a line.
+            if began.elapsed() >= REST || matches!(end, BatchEnd::Over) {
+                lines.extend(Instant::now().checked_sub(REST).into_iter().flat_map(|by| progress.joiner.release(by)));
             }
             self.report_lines(service, lines, progress).await;
             match end {
@@ -225,7 +227,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
         if let Some(newest) = progress.newest {
             // The clocks of the nodes differ.
-            let since = Some(Time(newest.0 - 60_000));
+            let since = Some(Time(newest.0 - 60_000)).max(self.request.since);
             return LogRange { tail: Some(REPEATED), since, follow };
         }
         let tasks = u32::try_from(self.directory().len()).unwrap_or(u32::MAX).max(1);
@@ -233,21 +235,29 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         LogRange { tail: Some(tail), since: self.request.since, follow }
     }
 
-    async fn report_lines(&self, service: &str, lines: Vec<LogLine>, progress: &mut ServiceProgress) {
+    /// Returns the lines that these pieces complete, and takes note of what the engine reports among them.
+    fn join(&self, service: &str, pieces: Vec<LogPiece>, progress: &mut ServiceProgress) -> Vec<LogLine> {
+        let mut lines = Vec::with_capacity(pieces.len());
+        for piece in pieces {
+            if piece.source == LogOrigin::Engine {
+                let report = StyledText::read(&String::from_utf8_lossy(&piece.text));
+                if self.directory().read_engine_report(report.as_str()) {
+                    self.report_gaps();
+                } else if !report.as_str().is_empty() {
+                    self.set_gap(service, Some(report.as_str()));
+                }
+            } else if progress.repeats.note(&piece) {
+                progress.newest = piece.at.max(progress.newest);
+                progress.joiner.push(piece, &mut lines);
+            }
+        }
+        lines
+    }
+
+    async fn report_lines(&self, service: &str, lines: Vec<LogLine>, progress: &ServiceProgress) {
         let mut entries = Vec::with_capacity(lines.len());
         let mut is_refreshed = false;
         for line in lines {
-            if line.source == LogOrigin::Engine {
-                if self.directory().read_engine_report(line.text.as_str()) {
-                    self.report_gaps();
-                } else {
-                    self.set_gap(service, Some(line.text.as_str()));
-                }
-                continue;
-            }
-            if !progress.note(&line) {
-                continue;
-            }
             if let Some(node) = &line.node {
                 self.directory().hear(node);
             }

@@ -62,7 +62,9 @@ fn written(wish: LogsQuery, task: &Task, line: &LogLine) -> Bytes {
         );
     }
     text.push_str(&line.text);
-    text.push('\n');
+    if !line.is_partial {
+        text.push('\n');
+    }
     frame(line.stream, &text)
 }
 

@@ -2,15 +2,20 @@
 
 use super::World;
 use super::images::Behaviour;
-use super::model::{Id, Nanos, Task, TaskSlot, TaskState};
+use super::model::{Id, Nanos, SECOND, Task, TaskSlot, TaskState};
 
-/// A line of a task's log.
+/// The length at which the engine cuts a line into pieces, in bytes.
+const PIECE: usize = 16 << 10;
+
+/// A line of a task's log, or a piece of a long one.
 #[derive(Clone, Debug)]
 pub struct LogLine {
     pub at: Nanos,
     /// The stream: 1 is standard output, 2 is standard error.
     pub stream: u8,
     pub text: String,
+    /// Set if the line goes on in the next piece.
+    pub is_partial: bool,
 }
 
 impl World {
@@ -37,7 +42,7 @@ impl World {
             TaskSlot::On(node) => node.to_string(),
         };
         let ended = if task.is_alive() { self.now } else { task.since };
-        let line = |at: Nanos, stream: u8, text: String| LogLine { at, stream, text };
+        let line = |at: Nanos, stream: u8, text: String| LogLine { at, stream, text, is_partial: false };
         let mut lines = vec![line(began, 1, format!("starting {} (slot {slot})", task.spec.image))];
         match self.behaviour(task) {
             Behaviour::Exit { code, .. } if task.state == TaskState::Failed => {
@@ -54,6 +59,17 @@ impl World {
                 // One with thousands of lines writes those that nobody asks for neither.
                 let first = count.saturating_sub(most).max(from.saturating_sub(began) / every).saturating_sub(1);
                 lines.extend((first..count).map(|nth| line(began + (nth + 1) * every, 1, format!("line {nth}"))));
+            }
+            Behaviour::LongLines(length) => {
+                let text = format!("{}end", "x".repeat(length.saturating_sub(3)));
+                let times = (1..=ended.saturating_sub(began) / (10 * SECOND)).map(|nth| began + nth * 10 * SECOND);
+                for at in times.filter(|at| *at >= from) {
+                    // A line that fills its last piece ends with an empty one.
+                    lines.extend((0..=text.len()).step_by(PIECE).map(|start| {
+                        let piece = &text[start..text.len().min(start + PIECE)];
+                        LogLine { is_partial: piece.len() == PIECE, ..line(at, 1, piece.to_owned()) }
+                    }));
+                }
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }

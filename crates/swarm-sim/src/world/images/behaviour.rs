@@ -25,6 +25,8 @@ pub enum Behaviour {
     Stubborn,
     /// Runs and logs a line at the given interval.
     Chatty(Nanos),
+    /// Runs and logs a line of the given number of bytes every ten seconds.
+    LongLines(usize),
     /// Fails to start because its program does not exist.
     #[default]
     NoProgram,
@@ -32,7 +34,7 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `stubborn`, `chatty[:SECONDS]`, `no-program`.
+    /// `healthy-after:SECONDS`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;
@@ -50,6 +52,7 @@ impl Behaviour {
             "healthy-after" => Self::HealthyAfter(nanos(number()??)?),
             "stubborn" => Self::Stubborn,
             "chatty" => Self::Chatty(nanos(number().flatten().unwrap_or(1.0))?),
+            "long-lines" => Self::LongLines(text.split_once(':')?.1.parse().ok()?),
             "no-program" => Self::NoProgram,
             _ => return None,
         })

@@ -40,8 +40,6 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Copy,
 ];
 
-/// The longest line kept, in bytes.
-const LONGEST: usize = 8000;
 /// The number of cells that one key scrolls sideways, and the most.
 const SIDEWAYS: usize = 20;
 const WIDEST: usize = 8000;
@@ -148,10 +146,9 @@ pub(crate) fn take(state: &mut State, log: u64, news: LogNews) {
     match news {
         LogNews::Complete => logs.is_complete = true,
         LogNews::Gaps(gaps) => logs.gaps = gaps,
-        LogNews::Lines { mut lines, is_past } => {
-            for line in &mut lines {
+        LogNews::Lines { lines, is_past } => {
+            for line in &lines {
                 logs.add_task(&line.task);
-                line.text = std::mem::take(&mut line.text).cut(LONGEST);
             }
             let rows = logs.top.iter_mut().chain(&mut logs.searched_from);
             let mut marks: Vec<&mut LineNumber> = rows.map(|top| &mut top.line).collect();

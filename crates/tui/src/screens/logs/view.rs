@@ -24,6 +24,9 @@ use pinnace_core::world::ConnectionState;
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::width::middle;
 
+/// The most bytes of one cell: a character with its accents.
+const CELL_BYTES: usize = 20;
+
 /// The colours of the tasks' names.
 const TASKS: [StyleRole; 5] =
     [StyleRole::TintBlue, StyleRole::TintGreen, StyleRole::TintViolet, StyleRole::TintCyan, StyleRole::TintAmber];
@@ -219,7 +222,9 @@ impl<'a> LogView<'a> {
         }
         let text = line.entry.text.as_str();
         let start = if part.start == 0 { front(text, self.screen.column).len() } else { part.start };
-        self.text(&mut pen, &line.entry.text, start..part.end);
+        // A line may have a megabyte, of which a row shows a few cells.
+        let end = part.end.min(boundary(text, start + (self.room + 1) * CELL_BYTES));
+        self.text(&mut pen, &line.entry.text, start..end);
         pen
     }
 
@@ -233,12 +238,12 @@ impl<'a> LogView<'a> {
     fn text(&self, pen: &mut LineBuilder<'_>, text: &StyledText, part: Range<usize>) {
         let searched = self.searched();
         let mut at = part.start;
-        let before = part.start.saturating_sub(searched.len());
-        let before = (0..=before).rev().find(|at| text.as_str().is_char_boundary(*at)).unwrap_or(0);
-        let mut found = find(text.as_str(), searched, before);
+        let before = boundary(text.as_str(), part.start.saturating_sub(searched.len()));
+        let near = &text.as_str()[..boundary(text.as_str(), part.end + searched.len() + CELL_BYTES)];
+        let mut found = find(near, searched, before);
         while at < part.end {
             while found.as_ref().is_some_and(|range| range.end <= at) {
-                found = found.and_then(|range| find(text.as_str(), searched, range.end));
+                found = found.and_then(|range| find(near, searched, range.end));
             }
             let is_match = found.as_ref().is_some_and(|range| range.contains(&at));
             let next = text.styles().partition_point(|style| style.from as usize <= at);
@@ -266,4 +271,9 @@ impl<'a> LogView<'a> {
         let style = self.theme.style(role);
         if own.bold { style.add_modifier(Modifier::BOLD) } else { style }
     }
+}
+
+/// Returns the last boundary of a character at or before a byte.
+fn boundary(text: &str, at: usize) -> usize {
+    (0..=at.min(text.len())).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0)
 }

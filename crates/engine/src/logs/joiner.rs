@@ -1,0 +1,137 @@
+//! Whole lines from the pieces that an engine stores: those of several tasks and streams arrive mixed.
+
+use pinnace_core::logs::{LogOrigin, StyledText};
+use pinnace_core::size::size;
+use pinnace_core::time::Time;
+use tokio::time::Instant;
+
+use crate::docker::LogPiece;
+
+/// A line of a task, with the ids that the engine sent with it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct LogLine {
+    pub source: LogOrigin,
+    pub at: Option<Time>,
+    pub task: Option<String>,
+    pub node: Option<String>,
+    pub text: StyledText,
+}
+
+/// The lines whose last piece is awaited: at most one for each task and stream.
+#[derive(Debug)]
+pub(super) struct LineJoiner {
+    open: Vec<OpenLine>,
+    /// The most bytes that are kept of a line.
+    longest: usize,
+}
+
+#[derive(Debug)]
+struct OpenLine {
+    first: LogPiece,
+    kept: Vec<u8>,
+    /// The number of bytes that arrived, with those that were not kept.
+    length: usize,
+    last_arrival: Instant,
+}
+
+impl LineJoiner {
+    pub(super) fn new(longest: usize) -> Self {
+        Self { open: Vec::new(), longest }
+    }
+
+    /// Takes a piece, and adds the lines that end with it or before it to `lines`.
+    pub(super) fn push(&mut self, piece: LogPiece, lines: &mut Vec<LogLine>) {
+        let found =
+            self.open.iter().position(|open| open.first.task == piece.task && open.first.source == piece.source);
+        let (text, is_partial, now) = (piece.text.clone(), piece.is_partial, Instant::now());
+        let mut line = match found.map(|at| self.open.remove(at)) {
+            Some(open) if open.first.line == piece.line => open,
+            other => {
+                lines.extend(other.map(|open| open.close(false)));
+                OpenLine { first: piece, kept: Vec::new(), length: 0, last_arrival: now }
+            }
+        };
+        line.kept.extend_from_slice(&text[..text.len().min(self.longest - line.kept.len())]);
+        line.length += text.len();
+        line.last_arrival = now;
+        if is_partial { self.open.push(line) } else { lines.push(line.close(true)) }
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    /// Gives up on the lines whose last piece arrived by this time, and returns them as far as they came.
+    pub(super) fn release(&mut self, by: Instant) -> Vec<LogLine> {
+        self.open.extract_if(.., |open| open.last_arrival <= by).map(|open| open.close(false)).collect()
+    }
+}
+
+impl OpenLine {
+    fn close(self, has_ended: bool) -> LogLine {
+        let is_cut = self.length > self.kept.len();
+        let received = String::from_utf8_lossy(&self.kept);
+        // The cut may have gone through a character.
+        let text = StyledText::read(received.trim_end_matches(if is_cut { char::REPLACEMENT_CHARACTER } else { '\r' }));
+        let (kept, length) = (self.kept.len() as u64, self.length as u64);
+        let text = match (is_cut, has_ended) {
+            (false, true) => text,
+            (false, false) => text.with_note("unfinished line"),
+            (true, true) => text.cut_with_note(&format!("cut at {}; {} in all", size(kept), size(length))),
+            (true, false) => text.cut_with_note(&format!("cut at {}; unfinished after {}", size(kept), size(length))),
+        };
+        let LogPiece { source, at, task, node, .. } = self.first;
+        LogLine { source, at, task, node, text }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Joins pieces: task, stream, line, text. A text that ends with `+` goes on.
+    fn join(longest: usize, pieces: &[(&str, LogOrigin, u64, &'static [u8])]) -> Vec<String> {
+        let (mut joiner, mut lines) = (LineJoiner::new(longest), Vec::new());
+        for (task, source, line, text) in pieces.iter().copied() {
+            let (is_partial, text) = (text.ends_with(b"+"), text.strip_suffix(b"+").unwrap_or(text).into());
+            let task = Some(task.to_owned());
+            joiner.push(LogPiece { source, at: None, task, node: None, text, is_partial, line, hash: 0 }, &mut lines);
+        }
+        lines.extend(joiner.release(Instant::now()));
+        lines.iter().map(|line| line.text.as_str().to_owned()).collect()
+    }
+
+    #[test]
+    fn pieces_are_joined_by_task_and_stream() {
+        let (out, err) = (LogOrigin::Out, LogOrigin::Err);
+        let pieces: [(_, _, _, &[u8]); 7] = [
+            ("a", out, 1, b"gr\xc3+"),
+            ("a", err, 2, b"\x1b[3+"),
+            ("b", out, 3, b"QQ+"),
+            ("b", out, 3, b"QQ+"),
+            ("a", err, 2, b"1mred\r"),
+            ("a", out, 1, b"\xbcn"),
+            ("b", out, 3, b""),
+        ];
+        assert_eq!(join(100, &pieces), ["red", "grün", "QQQQ"]);
+    }
+
+    #[test]
+    fn a_line_that_is_not_whole_says_so() {
+        let out = LogOrigin::Out;
+        let pieces: [(_, _, _, &[u8]); 5] = [
+            ("a", out, 1, b"abc\xc3+"),
+            ("a", out, 1, b"\xbcdef"),
+            ("a", out, 2, b"ab+"),
+            ("a", out, 3, b"next"),
+            ("a", out, 4, b"abcde+"),
+        ];
+        let expected = [
+            "abc… (cut at 4 B; 8 B in all)",
+            "ab… (unfinished line)",
+            "next",
+            "abcd… (cut at 4 B; unfinished after 5 B)",
+        ];
+        assert_eq!(join(4, &pieces), expected);
+    }
+}
