@@ -16,6 +16,18 @@ use pinnace_core::shared_code::CollectMap as _;
 /// The value in a file that removes the binding of a key.
 const UNBOUND: &str = "none";
 
+/// Earlier names of actions, which keymap files may still use. Hints and `pinnace keys` do not show them.
+const ACTION_ALIASES: [(&str, Action); 5] = [
+    ("earlier", Action::Candidates),
+    ("leave-text", Action::LeaveEditor),
+    ("unchecked", Action::AcceptUnverified),
+    ("resume-leave", Action::ResumeKeep),
+    ("resume-put-back", Action::ResumeRollBack),
+];
+
+/// Earlier names of sections.
+const SECTION_ALIASES: [(&str, KeyContext); 1] = [("earlier", KeyContext::Candidates)];
+
 /// All bindings, in the order of the files, which is also the order of footer and help.
 #[derive(Debug, Clone)]
 pub struct Keymap {
@@ -162,7 +174,8 @@ impl Keymap {
             if section.key == "inherits" {
                 continue;
             }
-            let Some(context) = KeyContext::from_name(section.key) else {
+            let Some(context) = KeyContext::from_name(section.key).or_else(|| aliased(&SECTION_ALIASES, section.key))
+            else {
                 let message = format!("unknown section `{}`", section.key);
                 let known = KeyContext::names().chain(["inherits"]);
                 warnings.push(text.warning(&section.key_span, message, did_you_mean(section.key, known)));
@@ -242,6 +255,10 @@ fn collision(short: &KeymapEntry, long: &KeymapEntry, newest: &str) -> ConfigWar
     at.warning(message, Some("unbind one of them with `\"KEY\" = \"none\"`".to_owned()))
 }
 
+fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
+    aliases.iter().find(|(alias, _)| *alias == name).map(|(_, meant)| *meant)
+}
+
 /// Reads one binding of a section.
 fn row(
     text: &SourceText<'_>,
@@ -258,7 +275,7 @@ fn row(
     let DeValue::String(name) = entry.value else {
         return Err(entry.mistyped(text, "the name of an action"));
     };
-    let action = match Action::from_name(name) {
+    let action = match Action::from_name(name).or_else(|| aliased(&ACTION_ALIASES, name)) {
         Some(action) => Some(action),
         None if name == UNBOUND => None,
         None => {

@@ -27,6 +27,20 @@ fn shipped_keymaps_have_no_warnings_and_bind_every_action() {
 }
 
 #[test]
+fn earlier_names_of_actions_and_sections_are_taken() {
+    for (name, action) in [
+        ("earlier", Action::Candidates),
+        ("leave-text", Action::LeaveEditor),
+        ("unchecked", Action::AcceptUnverified),
+        ("resume-leave", Action::ResumeKeep),
+        ("resume-put-back", Action::ResumeRollBack),
+    ] {
+        let (map, warnings) = keymap(&format!("[earlier]\nf9 = '{name}'\n"));
+        assert_eq!((press(&map, KeyContext::Candidates, "f9"), warnings), (KeyMatch::Run(action), vec![]));
+    }
+}
+
+#[test]
 fn keys_run_wait_or_do_nothing() {
     use KeyMatch::{None, Pending, Run};
     let (map, _) = Keymap::load("default", &[]);
