@@ -8,9 +8,9 @@ use super::Exit;
 use super::args::SharedApplyArgs;
 use super::clusters::{ClusterChoice, ClusterEndpoint, ClusterReach, context_names, contexts};
 use super::session::Session;
-use pinnace_core::finding::Severity;
-use pinnace_core::plan::{Plan, PlanKind};
+use pinnace_core::plan::Plan;
 use pinnace_core::sanitize::clean;
+use pinnace_engine::docker::DockerError;
 use pinnace_tui::config::{ClusterSettings, Settings};
 use pinnace_tui::state::WriteProtection;
 
@@ -38,9 +38,14 @@ pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> V
     named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
 }
 
+/// Returns the protection of the session's swarm under any address, for a watch that goes on while the swarm does not answer.
+pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
+    ask_guarded_clusters(session).await.unwrap_or_else(|_| (session.guard, session.name.clone()))
+}
+
 /// Finds a stricter protection under another address: asks the guarded clusters and contexts whether they are this swarm, and
 /// warns of those that do not answer.
-pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
+async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, String), DockerError> {
     let settings = &session.config.settings;
     let mut found = (session.guard, session.name.clone());
     let configured = settings.clusters.iter().map(|one| (ClusterChoice::configured(one), one.swarm.as_ref()));
@@ -52,9 +57,9 @@ pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
     };
     let others: Vec<_> = configured.chain(contexts.map(|context| (context, None))).filter_map(stricter).collect();
     if others.is_empty() {
-        return found;
+        return Ok(found);
     }
-    let Ok(own) = session.cluster.docker.info().await else { return found };
+    let own = session.cluster.docker.info().await?;
     let own = &own.engine.swarm;
     let ask = async |(guard, choice, configured): (WriteProtection, ClusterChoice, Option<&String>)| {
         // The configuration may name a swarm that the cluster had before.
@@ -72,7 +77,7 @@ pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
             ))),
         }
     }
-    found
+    Ok(found)
 }
 
 /// Asks a cluster for the id of its swarm; `None` if no manager says it.
@@ -94,23 +99,34 @@ pub enum GuardQuestions<'a> {
     NameAndReason(&'a str),
 }
 
-/// Prints what a protected cluster needs before this plan is applied; `None` if nothing is missing. A rollback without warnings
-/// returns to what ran, and needs nothing.
+/// Prints what a protected cluster needs before this plan is applied; `None` if nothing is missing.
 pub async fn plan_obstacle(session: &Session, plan: &Plan, how: &SharedApplyArgs) -> Option<Exit> {
-    let returns = plan.kind == PlanKind::Rollback && plan.count(Severity::Warning) == 0;
-    let questions = if returns { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
+    let questions =
+        if plan.returns_to_what_ran() { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
     obstacle(session, how.ack.cluster.as_deref(), questions).await
 }
 
 /// Prints what a protected cluster needs before something is written; `None` if nothing is missing. `named` is the cluster that
 /// the operator named.
 pub async fn obstacle(session: &Session, named: Option<&str>, questions: GuardQuestions<'_>) -> Option<Exit> {
-    // A guard may be among what the configuration does not say as it was meant.
-    session
-        .warnings
-        .iter()
-        .for_each(|warning| session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; "))));
-    let (guard, name) = guard_of_swarm(session).await;
+    let locked_by = session.config.settings.locked_by.as_ref();
+    // The mistake that locks was printed when the configuration was read.
+    for warning in session.warnings.iter().filter(|warning| Some(*warning) != locked_by) {
+        session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
+    }
+    if let Some(mistake) = locked_by {
+        let text = format!("not started: cluster {} is read-only here: the configuration has a mistake", session.name);
+        session.out.failure(&text, &format!("correct {}; `pinnace config check` lists all mistakes", mistake.place()));
+        return Some(Exit::Choice);
+    }
+    let (guard, name) = match ask_guarded_clusters(session).await {
+        Ok(found) => found,
+        Err(fault) => {
+            let text = format!("not started: cannot check whether this swarm is a guarded one: {}", fault.why());
+            session.out.failure(&text, &fault.hint());
+            return Some(Exit::Unusable);
+        }
+    };
     if guard == WriteProtection::ReadOnly {
         let hint = "leave out `--read-only`, or ask who set `read_only` in the configuration";
         session.out.failure(&format!("not started: cluster {name} is read-only here"), hint);

@@ -1,5 +1,6 @@
 //! The clusters that a command line or the configuration names, and how each is reached.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::args::CommonArgs;
@@ -227,6 +228,15 @@ pub fn context_names(addresses: &[String]) -> Vec<String> {
         context.is_ok_and(|context| context.addresses().iter().any(|address| addresses.contains(address)))
     };
     names.filter(is_one).collect()
+}
+
+/// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
+/// engine that flags and environment select.
+pub fn known_names(common: &CommonArgs, config: &Config) -> Vec<String> {
+    let configured = config.settings.clusters.iter().map(|one| one.name.clone());
+    let contexts = EndpointInputs::from_env(None, None).contexts().names;
+    let selected = one(common, config).ok().map(|choice| choice.name);
+    configured.chain(contexts).chain(selected).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Returns the given swarms that a command line selects: those that it names, else all.

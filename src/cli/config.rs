@@ -8,8 +8,9 @@ use super::Exit;
 use super::args::{CommonArgs, ConfigVerb, KeysArgs};
 use super::clusters::ClusterEndpoint;
 use super::config_files::{config_file, config_folder, settings};
-use super::session::{CliContext, Failure, state_folder, usage};
+use super::session::{CliContext, Failure, state_folder, usage, versions};
 use pinnace_core::sanitize::clean;
+use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE, ClusterSettings, Keymap};
 
 /// Runs a subcommand of `config`.
@@ -47,7 +48,7 @@ fn init(stage: &CliContext) -> Result<Exit, Failure> {
 }
 
 fn check(stage: &CliContext) -> Result<Exit, Failure> {
-    let (config, warnings) = settings(&stage.common);
+    let (config, warnings) = settings(&stage.common)?;
     for warning in &warnings {
         stage.out.line(&warning.to_string());
     }
@@ -58,17 +59,22 @@ fn check(stage: &CliContext) -> Result<Exit, Failure> {
         stage.out.line(&format!("  hint: {}", fault.hint()));
     }
     let file = config_file(&stage.common).ok_or_else(no_home)?;
-    if stage.common.config.is_some() && !file.exists() {
-        return Err(usage(format!("{} does not exist", file.display()), "create it with `pinnace config init`"));
+    let manifest = versions(&config.settings.manifest, Some(&file), CacheFolder::default()).check_file().err();
+    if let Some(why) = &manifest {
+        stage.out.line(&format!("the version manifest cannot be used: {why}"));
+        stage.out.line(
+            "  hint: correct `file` under `[manifest]`; a relative path starts at the configuration file's folder",
+        );
     }
     let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
     stage.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
-    let mistakes = warnings.len() + unusable.len();
-    match mistakes {
-        0 => stage.out.line("no mistakes"),
-        count => stage.out.line(&format!("{count} to correct; the other lines apply")),
-    }
+    let mistakes = warnings.len() + unusable.len() + usize::from(manifest.is_some());
+    stage.out.line(&match (mistakes, &config.settings.locked_by) {
+        (0, _) => "no mistakes".to_owned(),
+        (count, Some(first)) => format!("{count} to correct; pinnace is read-only because of line {}", first.line),
+        (count, None) => format!("{count} to correct; the other lines apply"),
+    });
     Ok(if mistakes == 0 { Exit::Done } else { Exit::Trouble })
 }
 
@@ -119,7 +125,7 @@ pub fn keys(stage: &CliContext, args: &KeysArgs) -> Result<Exit, Failure> {
 }
 
 fn keymap(common: &CommonArgs, name: Option<&str>) -> Result<Keymap, Failure> {
-    let (config, _) = settings(common);
+    let (config, _) = settings(common)?;
     let Some(name) = name else { return Ok(config.keymap) };
     let keymaps = config.keymaps();
     let names: Vec<String> = keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();

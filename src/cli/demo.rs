@@ -26,7 +26,7 @@ pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, F
         tempfile::Builder::new().prefix(&format!("{FOLDER}{}-", std::process::id())).tempdir().map_err(|error| {
             usage(format!("cannot create a temporary folder: {error}"), "set TMPDIR to a writable folder")
         })?;
-    let (config, warnings) = settings(common);
+    let (config, warnings) = settings(common)?;
     let read_only = common.read_only || config.settings.read_only;
     let mut clusters = Vec::new();
     for demo in demo_world(outside()).map_err(|why| usage(why, "report this"))? {

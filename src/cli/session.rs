@@ -8,10 +8,11 @@ use super::Exit;
 use super::args::{CommonArgs, JournalStoreArg};
 use super::cluster_guard::{guard_of, tables};
 use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach};
-use super::config_files::{config_file, settings};
+use super::config_files::{config_file, named_settings, settings};
 use super::out::Out;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
+use pinnace_core::sanitize::clean;
 use pinnace_core::selector::NameMatchError;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -23,9 +24,7 @@ use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{DOCKER_CERTS, RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
-use pinnace_tui::config::{
-    Config, ConfigTexts, ConfigWarning, JournalStore, VersionManifestSettings, VersionManifestSource,
-};
+use pinnace_tui::config::{Config, ConfigWarning, JournalStore, VersionManifestSettings, VersionManifestSource};
 use pinnace_tui::last_lines::cluster_option;
 use pinnace_tui::state::WriteProtection;
 
@@ -92,14 +91,18 @@ pub struct TestContext {
 }
 
 impl CliContext {
-    /// Reads the user's configuration. Beside given swarms, the user's own files are ignored, but not a file that the command
-    /// line names.
-    pub fn settings(&self) -> (Config, Vec<ConfigWarning>) {
-        if self.given.is_empty() || self.common.config.is_some() {
-            settings(&self.common)
-        } else {
-            pinnace_tui::config::load(&ConfigTexts::default())
+    /// Reads the user's configuration, and warns if a mistake in it makes pinnace read-only. Beside given swarms, the user's
+    /// own files are ignored, but not a file that the command line names.
+    ///
+    /// # Errors
+    /// If the file that the command line names does not exist.
+    pub fn settings(&self) -> Result<(Config, Vec<ConfigWarning>), Failure> {
+        let files = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?;
+        // With a choice, this is one of several clusters, and the warning was printed when they were chosen.
+        if let Some(mistake) = files.0.settings.locked_by.as_ref().filter(|_| self.choice.is_none()) {
+            self.out.note(&clean(&format!("warning: read-only because of {mistake}").replace('\n', "; ")));
         }
+        Ok(files)
     }
 }
 
@@ -145,7 +148,10 @@ impl Session {
     /// # Errors
     /// The same as those of [`Session::open`].
     pub fn open_first(stage: &CliContext) -> Result<Self, Failure> {
-        let files = stage.settings();
+        Self::configured(stage, stage.settings()?)
+    }
+
+    fn configured(stage: &CliContext, files: (Config, Vec<ConfigWarning>)) -> Result<Self, Failure> {
         let given = || clusters::given(&stage.common, &stage.given).into_iter().next();
         let choice = match stage.choice.clone().or_else(given) {
             Some(choice) => choice,
@@ -157,8 +163,15 @@ impl Session {
                 let (config, warnings) = files;
                 let cluster = cluster.with_state(Some(state.clone()));
                 let cluster = if on_disk(&stage.common, &config) { cluster.with_local_journal() } else { cluster };
-                let (out, versions) = (stage.out.clone(), VersionManifestLoader::default());
-                let guard = guard_of(&config.settings, &choice.name, &[], cluster.docker.is_read_only());
+                let manifest = &config.settings.manifest;
+                let (cluster, versions) = if matches!(manifest.source, VersionManifestSource::File(_)) {
+                    let versions = versions(manifest, stage.common.config.as_deref(), CacheFolder::default());
+                    (cluster.with_versions(versions.clone()), versions)
+                } else {
+                    (cluster, VersionManifestLoader::default())
+                };
+                let read_only = stage.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
+                let (out, guard) = (stage.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
                 Ok(Self { name: choice.name, guard, out, cluster, state: Some(state), versions, config, warnings })
             }
         }
@@ -170,12 +183,13 @@ impl Session {
     /// # Errors
     /// The same as those of [`Session::open`], if the command line names an endpoint.
     pub fn open_anyway(stage: &CliContext) -> Result<Self, Failure> {
-        Self::open(stage).or_else(|failure| {
-            if stage.common.names_one() || stage.common.names_several() {
-                return Err(failure);
-            }
+        if stage.common.names_one() || stage.common.names_several() {
+            return Self::open(stage);
+        }
+        let files = stage.settings()?;
+        Self::configured(stage, files.clone()).or_else(|_| {
             let usual = ClusterEndpoint::from(Endpoint::usual());
-            Self::at(usual.first.name.clone(), &usual, stage, stage.settings())
+            Self::at(usual.first.name.clone(), &usual, stage, files)
         })
     }
 
@@ -272,7 +286,7 @@ pub fn state_folder() -> Option<PathBuf> {
 }
 
 /// Returns the source of the version manifest; a relative path is resolved from the folder of the configuration file.
-fn versions(manifest: &VersionManifestSettings, config: Option<&Path>, keep: CacheFolder) -> VersionManifestLoader {
+pub fn versions(manifest: &VersionManifestSettings, config: Option<&Path>, keep: CacheFolder) -> VersionManifestLoader {
     let host = &manifest.image_repository_host;
     match &manifest.source {
         VersionManifestSource::BuiltIn => VersionManifestLoader::built_in(host),

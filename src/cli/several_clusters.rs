@@ -120,7 +120,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
 /// If they cannot be determined.
 pub fn choose(stage: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
     let choices = if stage.given.is_empty() {
-        clusters::several(&stage.common, &stage.settings().0)?
+        clusters::several(&stage.common, &stage.settings()?.0)?
     } else {
         clusters::given(&stage.common, &stage.given)
     };

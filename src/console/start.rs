@@ -103,8 +103,7 @@ fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
     let mut note =
         |text: String, hint| state.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
     for warning in &parts.warnings {
-        let text = format!("{}:{}:{}: {}", warning.file, warning.line, warning.column, warning.message);
-        note(text, warning.hint.clone().unwrap_or_default());
+        note(format!("{}: {}", warning.place(), warning.message), warning.hint.clone().unwrap_or_default());
     }
     for (text, hint) in &parts.unusable {
         note(text.clone(), hint.clone());
@@ -112,6 +111,11 @@ fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
     if parts.clusters.iter().any(|one| one.cluster.journal.is_local()) {
         let hint = "use `--journal swarm` if pinnace may create configs in the swarm".to_owned();
         note(LOCAL_JOURNAL.to_owned(), hint);
+    }
+    // Last, so that it is the one on the screen.
+    if let Some(mistake) = &parts.config.settings.locked_by {
+        let text = format!("read-only: line {} of the configuration: {}", mistake.line, mistake.message);
+        note(text, format!("correct {}, and start pinnace again", mistake.file));
     }
 }
 

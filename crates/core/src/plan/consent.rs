@@ -1,6 +1,6 @@
 //! The consent that a plan needs from the operator before it is applied.
 
-use super::{Plan, Unit};
+use super::{Plan, PlanKind, Unit};
 use crate::finding::{Code, Finding, Severity};
 
 /// The operator's acknowledgements for a plan.
@@ -13,6 +13,14 @@ pub struct Consent {
 }
 
 impl Plan {
+    /// Returns whether the plan only brings back what ran before, so that a protected cluster asks for neither its name nor a
+    /// reason. Undoing a rollback does not: it brings back what an operator got rid of.
+    pub fn returns_to_what_ran(&self) -> bool {
+        self.kind == PlanKind::Rollback
+            && !self.active().any(|(_, unit)| unit.undoes_rollback)
+            && self.findings.iter().all(|finding| finding.severity == Severity::Info)
+    }
+
     /// Returns the units that roll back to an image that no registry confirms.
     pub fn unchecked(&self) -> impl Iterator<Item = &Unit> {
         self.active().map(|(_, unit)| unit).filter(|unit| unit.unchecked.is_some())

@@ -127,6 +127,17 @@ impl VersionManifestLoader {
         }
     }
 
+    /// Reads the manifest if its source is a file; a URL is not requested.
+    ///
+    /// # Errors
+    /// The same as those of [`VersionManifestLoader::get`].
+    pub fn check_file(&self) -> Result<(), String> {
+        match &self.0.source {
+            VersionSource::File(path) => read_file(path, &self.0.host).map(drop),
+            VersionSource::BuiltIn | VersionSource::Url(_) => Ok(()),
+        }
+    }
+
     /// Lets the next [`VersionManifestLoader::get`] request the URL again. The known manifest stays until then, and after it
     /// if the request fails.
     pub fn forget(&self) {

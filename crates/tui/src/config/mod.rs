@@ -2,7 +2,7 @@
 //! out.
 //!
 //! This module reads no files and refuses nothing: text that cannot be understood becomes a [`ConfigWarning`] with
-//! its position and a hint, and the rest is used.
+//! its position and a hint, and the rest is used. If a guard may be lost that way, the settings are read-only.
 
 pub mod builtin;
 mod inheritance;

@@ -15,8 +15,9 @@ pub use self::cluster_accents::ClusterAccent;
 pub use self::cluster_guards::ClusterGuard;
 pub use self::manifest_settings::{VersionManifestSettings, VersionManifestSource};
 use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use super::suggest::{did_you_mean, nearest};
-use super::{keymap, theme};
+use super::suggest::did_you_mean;
+use super::{WARNINGS, keymap, theme};
+use pinnace_core::shared_code::SharedSort as _;
 
 /// The default of [`Settings::settle_seconds`].
 const SETTLE_SECONDS: u32 = 10;
@@ -58,6 +59,8 @@ pub struct Settings {
     pub ascii: bool,
     /// True if nothing may be changed, in any cluster.
     pub read_only: bool,
+    /// The first mistake that leaves a guard in doubt. While there is one, `read_only` is set.
+    pub locked_by: Option<ConfigWarning>,
     /// The seconds a service must stay well before its unit counts as done.
     pub settle_seconds: u32,
     /// The seconds a unit may wait for something that does not come automatically before it counts as stuck.
@@ -139,26 +142,13 @@ pub struct AvailableNames<'t> {
     pub themes: Vec<&'t str>,
 }
 
-/// The file's text, and its lines with TOML errors, where a value may be a guess of the parser.
-struct SettingsReader<'t> {
-    text: SourceText<'t>,
-    broken: Vec<usize>,
-}
-
-impl SettingsReader<'_> {
-    /// Reads an option that forbids changes. Everything but a clear `false` forbids, because a mistake must not
-    /// open a cluster to changes.
-    fn forbid(&self, option: &mut bool, entry: &TomlEntry<'_, '_>) -> Result<(), ConfigWarning> {
-        let hint = || Some("correct it; until then it counts as true".to_owned());
-        let place = self.text.place(entry.key_span.start);
-        *option = true;
-        if self.broken.contains(&place.line) {
-            return Err(place.warning(format!("`{}` cannot be read", entry.key), hint()));
-        }
-        let value = boolean(&self.text, entry);
-        *option = value.map_err(|warning| ConfigWarning { hint: hint(), ..warning })?;
-        Ok(())
-    }
+/// The mistakes of a file, by what follows from them.
+#[derive(Default)]
+struct Mistakes {
+    /// Those that may have cost a guard: they make pinnace read-only.
+    locking: Vec<ConfigWarning>,
+    /// Those that lose only their own value.
+    other: Vec<ConfigWarning>,
 }
 
 impl Default for Settings {
@@ -168,6 +158,7 @@ impl Default for Settings {
             keymap: keymap::ROOT.to_owned(),
             ascii: false,
             read_only: false,
+            locked_by: None,
             settle_seconds: SETTLE_SECONDS,
             stuck_seconds: STUCK_SECONDS,
             journal: JournalStore::default(),
@@ -184,37 +175,55 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Parses the file. A bad value is dropped with a warning; a bad value of an option that forbids changes
-    /// forbids them.
+    /// Parses the file. A bad value is dropped with a warning. A syntax error, or a mistake that may have cost a guard, also
+    /// makes the settings read-only, and comes first among the warnings.
     pub fn parse(text: SourceText<'_>, names: &AvailableNames<'_>) -> (Self, Vec<ConfigWarning>) {
-        let mut warnings = Vec::new();
-        let mut settings = Self::default();
-        let table = text.parse(&mut warnings);
-        let reader = SettingsReader { text, broken: warnings.iter().map(|warning| warning.line).collect() };
+        let mut syntax_errors = Vec::new();
+        let table = text.parse(&mut syntax_errors);
+        // The first error of a line causes the others.
+        syntax_errors.shared_sort();
+        syntax_errors.dedup_by_key(|error| error.line);
+        let (mut settings, mut mistakes) = (Self::default(), Mistakes::default());
         for entry in in_order(&table) {
-            if let Err(warning) = settings.set(&reader, &entry, names, &mut warnings) {
-                warnings.push(warning);
+            if !["read_only", "cluster", "guard"].contains(&entry.key) && mistakes.locking.len() < WARNINGS {
+                mistakes.locking.extend(cluster_guards::stray(&text, &entry));
             }
-            if !["cluster", "guard"].contains(&entry.key) && nearest(entry.key, KEYS) != Some("read_only") {
-                settings.guards.extend(cluster_guards::misplaced(&reader, &entry, &mut warnings));
+            // Finding the line of each of thousands of unknown keys would take seconds.
+            if KEYS.contains(&entry.key) || mistakes.other.len() < WARNINGS {
+                let result = settings.set(&text, &entry, names, &mut mistakes);
+                mistakes.other.extend(result.err());
             }
         }
+        // After a syntax error the values are the parser's guesses: good enough to look at a cluster, not to complain of.
+        let Mistakes { locking: mut warnings, mut other } =
+            if syntax_errors.is_empty() { mistakes } else { Mistakes { locking: syntax_errors, other: Vec::new() } };
+        if let Some(first) = warnings.first() {
+            settings.lock(first.clone());
+        }
+        // A stray guard is also an unknown key.
+        other.retain(|one| !warnings.iter().any(|known| (known.line, known.column) == (one.line, one.column)));
+        warnings.append(&mut other);
         (settings, warnings)
+    }
+
+    /// Forbids all changes because of a mistake that leaves the guards in doubt.
+    pub fn lock(&mut self, mistake: ConfigWarning) {
+        self.read_only = true;
+        self.locked_by = Some(mistake);
     }
 
     fn set(
         &mut self,
-        reader: &SettingsReader<'_>,
+        text: &SourceText<'_>,
         entry: &TomlEntry<'_, '_>,
         names: &AvailableNames<'_>,
-        warnings: &mut Vec<ConfigWarning>,
+        mistakes: &mut Mistakes,
     ) -> Result<(), ConfigWarning> {
-        let text = &reader.text;
         match entry.key {
             "theme" => self.theme = one_of(text, entry, &names.themes)?,
             "keymap" => self.keymap = one_of(text, entry, &names.keymaps)?,
             "ascii" => self.ascii = boolean(text, entry)?,
-            "read_only" => reader.forbid(&mut self.read_only, entry)?,
+            "read_only" => mistakes.locking.extend(boolean(text, entry).map(|value| self.read_only = value).err()),
             "settle_seconds" => self.settle_seconds = seconds(text, entry, 0)?,
             "stuck_seconds" => self.stuck_seconds = seconds(text, entry, 1)?,
             "journal" => {
@@ -231,34 +240,27 @@ impl Settings {
             }
             "title" => self.title = boolean(text, entry)?,
             "mouse" => self.mouse = boolean(text, entry)?,
-            "accent" => self.accents = cluster_accents::read(reader, entry, warnings),
-            "guard" => self.guards.extend(cluster_guards::read(reader, entry, warnings)),
-            "bases" => self.bases = declared_base_images::read(reader, entry, warnings),
-            "manifest" => self.manifest = manifest_settings::read(reader, entry, warnings).unwrap_or_default(),
-            "cluster" => self.clusters(reader, entry, warnings),
-            key => {
-                self.read_only |= nearest(key, KEYS) == Some("read_only");
-                return Err(unknown_key(text, entry, &KEYS));
-            }
+            "accent" => self.accents = cluster_accents::read(text, entry, &mut mistakes.other),
+            "bases" => self.bases = declared_base_images::read(text, entry, &mut mistakes.other),
+            "manifest" => self.manifest = manifest_settings::read(text, entry, &mut mistakes.other).unwrap_or_default(),
+            "guard" => self.guards = cluster_guards::read(text, entry, mistakes),
+            "cluster" => self.clusters(text, entry, mistakes),
+            _ => return Err(unknown_key(text, entry, &KEYS)),
         }
         Ok(())
     }
 
-    fn clusters(&mut self, reader: &SettingsReader<'_>, entry: &TomlEntry<'_, '_>, warnings: &mut Vec<ConfigWarning>) {
-        let text = &reader.text;
-        for one in tables(text, entry, warnings) {
-            match cluster(reader, &one, warnings) {
+    /// Reads the clusters. Every mistake locks: guards find their cluster by its name, address and swarm.
+    fn clusters(&mut self, text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, mistakes: &mut Mistakes) {
+        for one in tables(text, entry, &mut mistakes.other) {
+            match cluster(text, &one, &mut mistakes.locking) {
                 Ok(cluster) if self.clusters.iter().any(|known| known.name == cluster.name) => {
                     let message = format!("cluster `{}` is defined twice; pinnace uses the first", cluster.name);
-                    warnings.push(text.warning(&one.span, message, None));
+                    mistakes.locking.push(text.warning(&one.span, message, None));
                 }
-                Ok(cluster) => {
-                    self.clusters.push(cluster);
-                    continue;
-                }
-                Err(warning) => warnings.push(warning),
+                Ok(cluster) => self.clusters.push(cluster),
+                Err(warning) => mistakes.locking.push(warning),
             }
-            self.guards.extend(cluster_guards::misplaced(reader, &one, warnings));
         }
     }
 }
@@ -281,11 +283,10 @@ fn tables<'e, 't>(
 }
 
 fn cluster(
-    reader: &SettingsReader<'_>,
+    text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Result<ClusterSettings, ConfigWarning> {
-    let text = &reader.text;
     let DeValue::Table(table) = entry.value else {
         return Err(entry.mistyped(text, "a table"));
     };
@@ -297,15 +298,9 @@ fn cluster(
             "host" => strings(text, &part).map(|value| host = Some(value)),
             "context" => string(text, &part).map(|value| context = Some(value)),
             "swarm" => swarm_id(text, &part).map(|value| swarm = Some(value)),
-            "read_only" => reader.forbid(&mut read_only, &part),
-            "protected" => reader.forbid(&mut protected, &part),
-            key => {
-                // A misspelled guard still applies.
-                let meant = nearest(key, CLUSTER_KEYS);
-                read_only |= meant == Some("read_only");
-                protected |= meant == Some("protected");
-                Err(unknown_key(text, &part, &CLUSTER_KEYS))
-            }
+            "read_only" => boolean(text, &part).map(|value| read_only = value),
+            "protected" => boolean(text, &part).map(|value| protected = value),
+            _ => Err(unknown_key(text, &part, &CLUSTER_KEYS)),
         };
         warnings.extend(result.err());
     }

@@ -59,7 +59,7 @@ impl<'t> SourceText<'t> {
     /// Parses the text as TOML. Parts that cannot be parsed become warnings; the rest is kept.
     pub(super) fn parse(&self, warnings: &mut Vec<ConfigWarning>) -> DeTable<'t> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
-        warnings.extend(errors.iter().map(|error| {
+        warnings.extend(errors.iter().take(super::WARNINGS).map(|error| {
             let span = error.span().unwrap_or(0..0);
             self.warning(&span, error.message(), None)
         }));
@@ -149,6 +149,11 @@ pub struct ConfigWarning {
 }
 
 impl ConfigWarning {
+    /// Returns the position as editors take it: `config.toml:2:7`.
+    pub fn place(&self) -> String {
+        format!("{}:{}:{}", self.file, self.line, self.column)
+    }
+
     /// Converts a mistake in a contract; contracts are parsed in the core crate.
     pub(super) fn of(text: &SourceText<'_>, mistake: ContractError) -> Self {
         let ContractError { line, column, message, hint } = mistake;
@@ -159,7 +164,7 @@ impl ConfigWarning {
 
 impl fmt::Display for ConfigWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}:{}: {}", self.file, self.line, self.column, self.message)?;
+        write!(f, "{}: {}", self.place(), self.message)?;
         match &self.hint {
             Some(hint) => write!(f, "\nhint: {hint}"),
             None => Ok(()),

@@ -2,9 +2,9 @@
 
 use toml::de::DeValue;
 
-use super::{SettingsReader, one_of, string, tables, unknown_key};
+use super::{one_of, string, tables, unknown_key};
 use crate::config::StyleRole;
-use crate::config::source_text::{ConfigWarning, TomlEntry, in_order};
+use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use pinnace_core::contract::Glob;
 
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
@@ -38,20 +38,19 @@ impl ClusterAccent {
 
 /// Reads the tables; one with a mistake is left out.
 pub(super) fn read(
-    reader: &SettingsReader<'_>,
+    text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Vec<ClusterAccent> {
-    let all = tables(&reader.text, entry, warnings);
-    all.iter().filter_map(|one| accent(reader, one, warnings).map_err(|warning| warnings.push(warning)).ok()).collect()
+    let all = tables(text, entry, warnings);
+    all.iter().filter_map(|one| accent(text, one, warnings).map_err(|warning| warnings.push(warning)).ok()).collect()
 }
 
 fn accent(
-    reader: &SettingsReader<'_>,
+    text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Result<ClusterAccent, ConfigWarning> {
-    let text = &reader.text;
     let DeValue::Table(table) = entry.value else {
         return Err(entry.mistyped(text, "a table"));
     };

@@ -1,19 +1,26 @@
-//! The `[[guard]]` tables: clusters that may not be changed, or only with a reason and their typed name.
+//! The `[[guard]]` tables: clusters that may not be changed, or only with a reason and their typed name. Also finds what was
+//! meant as a guard and is none.
 
 use toml::de::DeValue;
 
-use super::{SettingsReader, string, tables, unknown_key};
-use crate::config::source_text::{ConfigWarning, TomlEntry, in_order};
+use super::{Mistakes, Settings, boolean, string, tables, unknown_key};
+use crate::config::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
 use crate::config::suggest::nearest;
+use pinnace_core::check::first_names;
 use pinnace_core::contract::Glob;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 
+/// The keys that forbid changes.
+const OPTIONS: [&str; 2] = ["read_only", "protected"];
+
 /// The protection of the clusters whose names match a pattern.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterGuard {
-    /// The pattern for the names; `None` matches all, because a mistake must not open a cluster to changes.
-    cluster: Option<Glob>,
+    /// The pattern for the names.
+    cluster: Glob,
+    /// The position of the pattern.
+    at: ConfigPosition,
     /// Whether nothing may be changed.
     pub read_only: bool,
     /// Whether a change needs a reason and the typed name.
@@ -23,72 +30,86 @@ pub struct ClusterGuard {
 impl ClusterGuard {
     /// Returns whether the guard is for a cluster with this name.
     pub(crate) fn is_for(&self, name: &str) -> bool {
-        self.cluster.as_ref().is_none_or(|pattern| pattern.matches(name))
+        self.cluster.matches(name)
     }
 }
 
-/// Reads the tables.
-pub(super) fn read(
-    reader: &SettingsReader<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Vec<ClusterGuard> {
-    tables(&reader.text, entry, warnings).iter().map(|one| guard(reader, one, warnings)).collect()
-}
-
-/// Returns a guard of all clusters for each `read_only` and `protected` in an entry where it has no effect.
-pub(super) fn misplaced(
-    reader: &SettingsReader<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Vec<ClusterGuard> {
-    let meant = nearest(entry.key, ["read_only", "protected"]);
-    let inner = match entry.value {
-        DeValue::Table(table) => in_order(table),
-        DeValue::Array(_) => tables(&reader.text, entry, warnings),
-        DeValue::Boolean(false) => Vec::new(),
-        _ if meant.is_some() => {
-            let message = format!("`{}` has no cluster here, so it counts for all clusters", entry.key);
-            let hint = "move it into a `[[cluster]]` or a `[[guard]]`".to_owned();
-            warnings.push(reader.text.warning(&entry.key_span, message, Some(hint)));
-            return vec![ClusterGuard { cluster: None, read_only: meant == Some("read_only"), protected: true }];
-        }
-        _ => Vec::new(),
-    };
-    inner.iter().flat_map(|part| misplaced(reader, part, warnings)).collect()
-}
-
-fn guard(reader: &SettingsReader<'_>, entry: &TomlEntry<'_, '_>, warnings: &mut Vec<ConfigWarning>) -> ClusterGuard {
-    let text = &reader.text;
-    let mut guard = ClusterGuard::default();
-    let DeValue::Table(table) = entry.value else {
-        warnings.push(entry.mistyped(text, "a table"));
-        return ClusterGuard { protected: true, ..guard };
-    };
-    for part in in_order(table) {
-        let result = match part.key {
-            "cluster" => string(text, &part).and_then(|name| {
-                let pattern = Glob::text(&name).map_err(|(_, why)| text.warning(&part.span, why, None))?;
-                guard.cluster = Some(pattern);
-                Ok(())
-            }),
-            "read_only" => reader.forbid(&mut guard.read_only, &part),
-            "protected" => reader.forbid(&mut guard.protected, &part),
-            key => {
-                let meant = nearest(key, KEYS);
-                guard.read_only |= meant == Some("read_only");
-                guard.protected |= meant == Some("protected");
-                Err(unknown_key(text, &part, &KEYS))
-            }
+impl Settings {
+    /// Returns a warning for each guard that matches none of these names of clusters.
+    pub fn unmatched_guards(&self, names: &[String]) -> Vec<ConfigWarning> {
+        let warning = |guard: &ClusterGuard| {
+            let message = format!("guard `{}` matches no cluster, so it guards nothing", guard.cluster.as_str());
+            guard.at.warning(message, Some(format!("the clusters here are: {}", first_names(names))))
         };
-        warnings.extend(result.err());
+        self.guards.iter().filter(|guard| !names.iter().any(|name| guard.is_for(name))).map(warning).collect()
     }
-    if guard.cluster.is_none() {
-        warnings.push(text.warning(
-            &entry.span,
-            "this guard has no usable `cluster`, so it counts for all clusters",
-            None,
-        ));
+}
+
+/// Reads the tables. Every mistake in one locks.
+pub(super) fn read(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, mistakes: &mut Mistakes) -> Vec<ClusterGuard> {
+    let all = tables(text, entry, &mut mistakes.other);
+    all.iter().filter_map(|one| guard(text, one).map_err(|warning| mistakes.locking.push(warning)).ok()).collect()
+}
+
+fn guard(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ClusterGuard, ConfigWarning> {
+    let DeValue::Table(table) = entry.value else {
+        return Err(entry.mistyped(text, "a table"));
+    };
+    let (mut cluster, mut read_only, mut protected) = (None, None, None);
+    for part in in_order(table) {
+        match part.key {
+            "cluster" => {
+                let pattern = Glob::text(&string(text, &part)?).map_err(|(_, why)| text.warning(&part.span, why, None));
+                cluster = Some((pattern?, text.place(part.span.start)));
+            }
+            "read_only" => read_only = Some(boolean(text, &part)?),
+            "protected" => protected = Some(boolean(text, &part)?),
+            _ => return Err(unknown_key(text, &part, &KEYS)),
+        }
     }
-    guard
+    let incomplete = |message, hint: &str| text.warning(&entry.span, message, Some(hint.to_owned()));
+    let Some((cluster, at)) = cluster else {
+        return Err(incomplete("this guard names no `cluster`", "add a name, or `cluster = \"*\"` for all clusters"));
+    };
+    if read_only.or(protected).is_none() {
+        return Err(incomplete("this guard forbids nothing", "add `protected = true` or `read_only = true`"));
+    }
+    Ok(ClusterGuard { cluster, at, read_only: read_only == Some(true), protected: protected == Some(true) })
+}
+
+/// Finds what looks like a guard in a top-level entry that cannot be one: a misspelled key or section, or a guard's key in
+/// another table.
+pub(super) fn stray(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Option<ConfigWarning> {
+    let is_misspelled = match nearest(entry.key, super::KEYS) {
+        Some(meant) => ["read_only", "cluster", "guard"].contains(&meant),
+        None => mentions_guard(entry.key) && nearest(entry.key, OPTIONS).is_none(),
+    };
+    if is_misspelled { Some(unknown_key(text, entry, &super::KEYS)) } else { misplaced(text, entry) }
+}
+
+/// Finds the first key at any depth of an entry that is meant to forbid changes.
+fn misplaced(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Option<ConfigWarning> {
+    let inner = match entry.value {
+        DeValue::Boolean(false) => return None,
+        // Texts are left out: a key of `[bases]` may be any name.
+        _ if nearest(entry.key, OPTIONS).is_some() || (!entry.value.is_str() && mentions_guard(entry.key)) => {
+            let hint =
+                "write `read_only` or `protected` in a `[[cluster]]` or a `[[guard]]`, or `read_only` above all tables";
+            return Some(text.warning(
+                &entry.key_span,
+                format!("`{}` guards nothing here", entry.key),
+                Some(hint.to_owned()),
+            ));
+        }
+        DeValue::Table(table) => in_order(table),
+        DeValue::Array(_) => tables(text, entry, &mut Vec::new()),
+        _ => return None,
+    };
+    inner.iter().find_map(|part| misplaced(text, part))
+}
+
+/// Returns whether a key has a word of the guards in it, as `readOnlyMode` and `protected_clusters` do.
+fn mentions_guard(key: &str) -> bool {
+    let letters: String = key.chars().filter(char::is_ascii_alphabetic).collect::<String>().to_ascii_lowercase();
+    ["readonly", "protect", "guard"].iter().any(|word| letters.contains(word))
 }

@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use toml::de::DeValue;
 
-use super::{SettingsReader, string};
-use crate::config::source_text::{ConfigWarning, TomlEntry, in_order};
+use super::string;
+use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use pinnace_core::image::ImageRef;
 
 /// Reads the table. A key is a repository as references write it, a value is the reference of its base image.
 pub(super) fn read(
-    reader: &SettingsReader<'_>,
+    text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> BTreeMap<String, String> {
-    let text = &reader.text;
     let mut bases = BTreeMap::new();
     let DeValue::Table(table) = entry.value else {
         warnings.push(entry.mistyped(text, "a table"));

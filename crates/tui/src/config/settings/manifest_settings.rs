@@ -2,8 +2,8 @@
 
 use toml::de::DeValue;
 
-use super::{SettingsReader, string, unknown_key};
-use crate::config::source_text::{ConfigWarning, TomlEntry, in_order};
+use super::{string, unknown_key};
+use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::REPOSITORY_HOST;
 
@@ -37,11 +37,10 @@ impl Default for VersionManifestSettings {
 
 /// Reads the table. If it has a file and a URL, the file is used.
 pub(super) fn read(
-    reader: &SettingsReader<'_>,
+    text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Option<VersionManifestSettings> {
-    let text = &reader.text;
     let DeValue::Table(table) = entry.value else {
         warnings.push(entry.mistyped(text, "a table"));
         return None;
@@ -103,7 +102,7 @@ fn odd(url: &str) -> Option<(&'static str, Option<String>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{AvailableNames, Settings, SourceText};
+    use crate::config::{AvailableNames, Settings};
 
     fn parse(text: &str) -> (VersionManifestSettings, Vec<String>) {
         let (settings, warnings) = Settings::parse(SourceText { file: "c", text }, &AvailableNames::default());

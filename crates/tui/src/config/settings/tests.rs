@@ -29,6 +29,7 @@ fn reads_every_option() {
         keymap: "emacs".to_owned(),
         ascii: true,
         read_only: true,
+        locked_by: None,
         settle_seconds: 30,
         stuck_seconds: 240,
         journal: JournalStore::Disk,
@@ -73,43 +74,67 @@ fn a_bad_value_loses_only_itself() {
 }
 
 #[test]
-fn a_slip_in_a_guard_still_guards() {
-    for (line, read_only, protected) in [
-        ("read_only = 'yes'", true, false),
-        ("read-only = true", true, false),
-        ("readonly = false", true, false),
-        ("protectd = true", false, true),
-        ("protected = 1", false, true),
-        ("protected = flase", false, true),
-        ("read_only = ", true, false),
-        ("read_only = false", false, false),
+fn a_mistake_that_may_cost_a_guard_locks_and_says_where() {
+    for (text, line) in [
+        ("// no changes\nread_only = true", 1),
+        ("read_only: true", 1),
+        ("theme = 'day\nascii = true", 1),
+        ("read_only = true\nread_only = false", 2),
+        ("them = 'day'\nread_only = 'yes'", 2),
+        ("read_only = ", 1),
+        ("readonly = true", 1),
+        ("READ_ONLY = true", 1),
+        ("readOnlyMode = true", 1),
+        ("protected = true", 1),
+        ("protected = 'true'", 1),
+        ("protected_clusters = ['prod']", 1),
+        ("[manifest]\nreadonly = true", 2),
+        ("[settings]\nread_only = true", 2),
+        ("[[accent]]\ncluster = 'a'\nprotected = true", 3),
+        ("[[guards]]\ncluster = 'a'\nread_only = true", 1),
+        ("[[clusters]]\nname = 'a'", 1),
+        ("[protection]\nprod = true", 1),
+        ("[cluster.prod]\nprotected = true", 1),
+        ("[[cluster]]\nname = 'a'\nlocked = true", 3),
+        ("[[cluster]]\nname = 'a'\nprotected = 1", 3),
+        ("[[cluster]]\nname = 'a'\nprotected = flase", 3),
+        ("[[cluster]]\nname = 'a'\nhots = 'tcp://a'\nprotected = true", 3),
+        ("[[cluster]]\nname = 'a'\n[[cluster]]\nname = 'a'\nread_only = true", 3),
+        ("[[cluster]]\nhost = 'x'\nprotected = true", 1),
+        ("[[guard]]\ncluster = 'a'\nprotectd = true", 3),
+        ("[[guard]]\ncluster = ['a', 'b']\nprotected = true", 2),
+        ("[[guard]]\ncluster = 'a['\nprotected = true", 2),
+        ("[[guard]]\nprotected = true", 1),
+        ("[[guard]]\ncluster = 'a'", 1),
+        ("guard = 'prod'", 1),
     ] {
-        let (settings, warnings) = parse(&format!("[[cluster]]\nname = 'x'\n{line}\n"));
-        let found = &settings.clusters[0];
-        assert_eq!((found.read_only, found.protected), (read_only, protected), "{line}");
-        assert_eq!(warnings.is_empty(), line.ends_with("= false") && line.starts_with("read_only"), "{line}");
+        let (settings, warnings) = parse(text);
+        let mistake = settings.locked_by.unwrap_or_else(|| panic!("{text}: {warnings:?}"));
+        assert!(settings.read_only && mistake.line == line, "{text}: {mistake}");
+        assert_eq!(warnings[0], mistake.to_string(), "{text}");
     }
-    assert!(parse("readonly = true\n").0.read_only);
 }
 
 #[test]
-fn a_guard_in_the_wrong_place_counts_for_all_clusters() {
-    for (text, is_read_only) in [
-        ("protected = true", false),
-        ("protected = 'true'", false),
-        ("[manifest]\nreadonly = true", true),
-        ("[manifest]\nread_only = true", true),
-        ("[[accent]]\ncluster = 'a'\ncolor = 'red'\nprotected = true", false),
-        ("[[guards]]\ncluster = 'a'\nread_only = true", true),
-        ("[[cluster]]\nname = 'a'\n[[cluster]]\nname = 'a'\nread_only = true", true),
-        ("[[cluster]]\nhost = 'x'\nprotected = true", false),
+fn a_mistake_that_costs_no_guard_does_not_lock() {
+    for text in [
+        "colour = 'red'",
+        "[manifest]\nread_only = false",
+        "[bases]\n'acme/guardian' = 'debian:12'",
+        "[[accent]]\ncluster = 'a'\ncolour = 'red'",
+        "[cluster]\nname = 'a'\nprotected = true",
+        "[[guard]]\ncluster = 'a'\nprotected = false",
     ] {
         let (settings, warnings) = parse(text);
-        let [guard] = &settings.guards[..] else { panic!("{text}: {:?}", settings.guards) };
-        assert!(guard.is_for("any") && guard.protected && guard.read_only == is_read_only, "{text}");
-        assert!(warnings.iter().any(|warning| warning.contains("counts for all clusters")), "{warnings:?}");
+        assert!(!settings.read_only && settings.locked_by.is_none(), "{text}: {warnings:?}");
     }
-    assert_eq!(parse("[manifest]\nread_only = false").0.guards, []);
+}
+
+#[test]
+fn a_guard_is_found_behind_more_mistakes_than_are_listed() {
+    let keys: Vec<_> = (0..2000).map(|nth| format!("key{nth} = 1\n")).collect();
+    let (settings, warnings) = parse(&(keys.concat() + "readonly = true\n"));
+    assert_eq!((settings.locked_by.unwrap().line, warnings.len()), (2001, WARNINGS + 1));
 }
 
 #[test]
@@ -151,18 +176,11 @@ fn an_accent_is_for_the_clusters_of_its_pattern() {
 }
 
 #[test]
-fn a_guard_protects_the_clusters_of_its_pattern_and_a_mistake_all() {
-    for (lines, prod, lab) in [
-        ("cluster = 'prod*'\nprotected = true", (false, true), (false, false)),
-        ("cluster = 'prod*'\nread_only = true", (true, false), (false, false)),
-        ("cluster = 'prod*'\nreadonly = true", (true, false), (false, false)),
-        ("cluster = 'prod*'\nprotected = 1", (false, true), (false, false)),
-        ("cluster = 7\nprotected = true", (false, true), (false, true)),
-        ("protected = true", (false, true), (false, true)),
-    ] {
-        let (settings, _) = parse(&format!("[[guard]]\n{lines}\n"));
-        let [guard] = settings.guards.as_slice() else { panic!("{lines}") };
-        let of = |name| if guard.is_for(name) { (guard.read_only, guard.protected) } else { (false, false) };
-        assert_eq!((of("prod-eu"), of("lab")), (prod, lab), "{lines}");
+fn a_guard_protects_the_clusters_of_its_pattern() {
+    for (line, expected) in [("protected = true", (false, true)), ("read_only = true", (true, false))] {
+        let (settings, warnings) = parse(&format!("[[guard]]\ncluster = 'prod*'\n{line}\n"));
+        let [guard] = settings.guards.as_slice() else { panic!("{warnings:?}") };
+        assert!(guard.is_for("prod-eu") && !guard.is_for("lab"));
+        assert_eq!((guard.read_only, guard.protected), expected);
     }
 }

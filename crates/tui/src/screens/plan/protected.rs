@@ -11,11 +11,9 @@ use crate::screens;
 use crate::screens::change::lookup::shown;
 use crate::screens::change::state::ShownChange;
 use crate::screens::change::update as change;
-use crate::screens::plan::state::PlanState;
 use crate::screens::plan::update::confirm;
 use crate::state::{Screen, State, WriteProtection};
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::PlanKind;
 use pinnace_core::sanitize::clean;
 
 /// Returns the protected clusters whose names must be typed before an action on the top screen. What returns to what ran needs
@@ -24,7 +22,7 @@ fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId>
     let mut clusters = BTreeSet::new();
     match (state.screens.last(), what) {
         (Some(Screen::Plan(screen)), ActionToConfirm::Apply) => {
-            let changes = screen.each().filter(|plan| !plan.is_left_out() && !returns_to_what_ran(plan));
+            let changes = screen.each().filter(|plan| !plan.is_left_out() && !plan.shown.plan.returns_to_what_ran());
             clusters.extend(changes.map(|plan| plan.cluster));
         }
         (Some(Screen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
@@ -36,15 +34,6 @@ fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId>
     }
     clusters.retain(|cluster| state.clusters[*cluster].guard == WriteProtection::Protected);
     clusters
-}
-
-/// Returns whether a plan is a rollback without warnings.
-fn returns_to_what_ran(screen: &PlanState) -> bool {
-    let plan = &screen.shown.plan;
-    let undoes_rollback = plan.active().any(|(_, unit)| unit.undoes_rollback);
-    plan.kind == PlanKind::Rollback
-        && !undoes_rollback
-        && plan.findings.iter().all(|finding| finding.severity == Severity::Info)
 }
 
 /// Asks for the reason or for the name of a cluster, if the action needs them; returns whether it asks.

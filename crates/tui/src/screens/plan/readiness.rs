@@ -25,6 +25,9 @@ pub fn obstacle(state: &State, screen: &PlanState) -> Option<String> {
 /// Returns the reason why the plan of one group cannot be applied now.
 pub(super) fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
     let cluster = state.clusters.get(screen.cluster)?;
+    if let Some(mistake) = &state.config.settings.locked_by {
+        return Some(format!("read-only: line {} of the configuration has a mistake", mistake.line));
+    }
     if state.config.settings.read_only || cluster.guard == WriteProtection::ReadOnly {
         return Some("this cluster is read-only here".to_owned());
     }
