@@ -261,6 +261,7 @@ impl EffectRunner {
                     | FactQuery::Engine(_)
                     | FactQuery::Versions
                     | FactQuery::Record(_)
+                    | FactQuery::Secret { .. }
                     | FactQuery::Login(_) => {
                         if let Some(learned) = remote.fact(&want).await {
                             inbox.send(Msg::QueryAnswered { cluster, learned });

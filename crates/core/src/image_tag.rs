@@ -1,10 +1,9 @@
-//! Versions, and the information in an image tag: the versions it names, its base system, and whether it is immutable.
+//! Versions, and the information in an image tag: the versions it names, and whether it is immutable.
 
+use std::cmp::Ordering;
 use std::fmt;
 
-use super::image::ImageRef;
-
-/// A version of one to three numbers, compared number by number: 17.10 is newer than 17.9.
+/// A version, compared number by number: 17.10 is newer than 17.9.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version(Vec<u64>);
 
@@ -13,6 +12,32 @@ impl Version {
     pub fn parse(text: &str) -> Option<Self> {
         let numbers: Option<Vec<u64>> = text.split('.').map(number).collect();
         numbers.filter(|numbers| numbers.len() <= 3).map(Self)
+    }
+
+    /// Splits the numbers at the start of a text from the rest: 18 and `rc1-bookworm`. `None` if it starts with none.
+    pub(crate) fn at_start(text: &str) -> Option<(Self, &str)> {
+        let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+        let numbers = text[..end].trim_end_matches('.');
+        Some((Self(numbers.split('.').map(number).collect::<Option<_>>()?), &text[numbers.len()..]))
+    }
+
+    pub(crate) fn of(numbers: &[u64]) -> Self {
+        Self(numbers.to_vec())
+    }
+
+    pub(crate) fn numbers(&self) -> &[u64] {
+        &self.0
+    }
+
+    /// Returns the version without the numbers after the first `count`.
+    pub(crate) fn first(&self, count: usize) -> Self {
+        Self(self.0.iter().copied().take(count).collect())
+    }
+
+    /// Compares the numbers that both have: 17 is neither newer nor older than 17.9.
+    pub(crate) fn compare(&self, other: &Self) -> Ordering {
+        let shared = self.0.len().min(other.0.len());
+        self.0[..shared].cmp(&other.0[..shared])
     }
 
     /// Returns the first number.
@@ -73,30 +98,6 @@ pub(crate) fn leading(tag: &str) -> Option<Version> {
     let first = tag.split(['-', '_', '+']).next()?;
     // A date, or a commit id that consists of digits only, is not a version.
     Version::parse(first).filter(|version| version.0.len() > 1 || version.major() < 10_000)
-}
-
-/// Returns the base system that a tag names, without its version: `alpine`, `bookworm`, …; `None` if it names none.
-pub fn distribution(tag: &str) -> Option<&'static str> {
-    const KNOWN: [&str; 16] = [
-        "alpine",
-        "bookworm",
-        "bullseye",
-        "buster",
-        "trixie",
-        "forky",
-        "sid",
-        "noble",
-        "jammy",
-        "focal",
-        "debian",
-        "ubuntu",
-        "ubi8",
-        "ubi9",
-        "ubi10",
-        "windowsservercore",
-    ];
-    let mut words = tag.split(['-', '_', '.']);
-    words.find_map(|word| KNOWN.into_iter().find(|known| word.starts_with(known)))
 }
 
 /// The expectation whether a tag keeps naming the same image, with the reason.
@@ -180,49 +181,6 @@ pub(crate) fn family(tag: &str) -> String {
     parts.join("-")
 }
 
-/// Returns whether a repository is a data store whose new major versions cannot read older data. The repository's name
-/// decides, by a list of well-known names.
-pub(crate) fn keeps_data(image: &ImageRef) -> bool {
-    const STORES: [&str; 14] = [
-        "postgres",
-        "postgis",
-        "timescale",
-        "pgvector",
-        "spilo",
-        "patroni",
-        "mysql",
-        "mariadb",
-        "percona",
-        "mongo",
-        "elasticsearch",
-        "opensearch",
-        "cassandra",
-        "clickhouse",
-    ];
-    let name = image.path.rsplit('/').next().unwrap_or_default();
-    // Tools for a store have its name in theirs, but keep no data.
-    let beside = ["exporter", "mcp", "backup", "operator", "proxy", "client", "rest"];
-    STORES.iter().any(|store| name.contains(store)) && !beside.iter().any(|tool| name.contains(tool))
-}
-
-/// Returns the PostgreSQL version of an image whose tag does not start with it: `16` for `timescaledb:2.17.2-pg16` and
-/// `spilo-16:3.3-p2`, `17` for `pgvector:pg17`. `None` for other images.
-pub fn store(image: &ImageRef) -> Option<Version> {
-    if !is_postgresql(image) {
-        return None;
-    }
-    let tag = image.tag.as_deref().unwrap_or_default();
-    let in_tag = tag.split(['-', '_']).find_map(|word| Version::parse(word.strip_prefix("pg")?));
-    let in_path = || Version::parse(image.path.rsplit('/').next()?.rsplit_once('-')?.1);
-    in_tag.or_else(in_path)
-}
-
-/// Returns whether a repository holds PostgreSQL servers, by a list of well-known names.
-pub(crate) fn is_postgresql(image: &ImageRef) -> bool {
-    const NAMES: [&str; 6] = ["postgres", "postgis", "timescale", "pgvector", "spilo", "patroni"];
-    keeps_data(image) && NAMES.iter().any(|name| image.path.rsplit('/').next().unwrap_or_default().contains(name))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -297,44 +255,6 @@ mod tests {
             assert_eq!(constancy(tag).floats(), floats, "{tag}");
             assert_eq!(family(tag), family_of, "{tag}");
             assert_eq!(leading(tag).map(|version| version.to_string()).as_deref(), leads, "{tag}");
-        }
-        for (tag, wanted) in [
-            ("16-alpine3.20", Some("alpine")),
-            ("16", None),
-            ("16-bookworm", Some("bookworm")),
-            ("1.2-slim-bookworm", Some("bookworm")),
-        ] {
-            assert_eq!(distribution(tag), wanted, "{tag}");
-        }
-    }
-
-    #[test]
-    fn versions_of_stores() {
-        for (image, wanted) in [
-            ("timescale/timescaledb:2.17.2-pg16", Some("16")),
-            ("pgvector/pgvector:pg17", Some("17")),
-            ("ghcr.io/zalando/spilo-16:3.3-p2", Some("16")),
-            ("postgres:16-alpine", None),
-            ("shop/web-2:1.0", None),
-        ] {
-            let found = store(&ImageRef::parse(image).unwrap()).map(|version| version.to_string());
-            assert_eq!(found.as_deref(), wanted, "{image}");
-        }
-    }
-
-    #[test]
-    fn stores_by_name() {
-        for (image, wanted) in [
-            ("ghcr.io/a/patroni-postgres:16", true),
-            ("postgres:16", true),
-            ("ghcr.io/pgedge/pgedge-postgres:1", true),
-            ("mongo:7", true),
-            ("ghcr.io/pgedge/postgres-mcp:1", false),
-            ("postgrest/postgrest:14", false),
-            ("quay.io/x/postgres-exporter:1", false),
-            ("shop/web:1", false),
-        ] {
-            assert_eq!(keeps_data(&ImageRef::parse(image).unwrap()), wanted, "{image}");
         }
     }
 }

@@ -2,6 +2,7 @@
 
 #![deny(missing_docs)]
 
+mod base_system;
 pub mod change;
 pub mod check;
 pub mod contract;
@@ -24,9 +25,11 @@ pub mod plan;
 pub mod product;
 pub mod redacted;
 pub mod registry;
+mod release;
 #[cfg(any(test, feature = "test-support"))]
 pub mod sample;
 pub mod sanitize;
+pub mod secret_reference;
 pub mod selector;
 pub mod shared_code;
 pub mod size;

@@ -49,9 +49,9 @@ impl TagScheme {
         })
     }
 
-    /// Returns whether the tag is a date.
-    pub(crate) fn is_date(self) -> bool {
-        matches!(self, Self::Date | Self::ShortDate)
+    /// Returns the year of a number that is a date: `2021`, `20211216`.
+    pub(crate) fn year(number: &str) -> Option<u64> {
+        number.get(..4)?.parse().ok().filter(|_| Self::of(number) == Some(Self::Date))
     }
 
     /// Returns whether the numbers of both schemes can be compared.

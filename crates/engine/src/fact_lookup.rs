@@ -179,7 +179,7 @@ impl Cluster {
         }
     }
 
-    /// Resolves a query about an image, a repository, a login or the version manifest; `None` for queries of
+    /// Resolves a query about an image, a repository, a login, a secret or the version manifest; `None` for queries of
     /// other kinds.
     pub async fn fact(&self, want: &FactQuery) -> Option<FactUpdate> {
         Some(match want.clone() {
@@ -190,6 +190,11 @@ impl Cluster {
             FactQuery::Engine(text) => FactUpdate::Engine(text.clone(), self.engine(&text).await),
             FactQuery::Versions => FactUpdate::Versions(self.versions().await),
             FactQuery::Login(host) => FactUpdate::Login(host.clone(), self.login_for(&host).await),
+            FactQuery::Secret { kind, id, .. } => {
+                let exists =
+                    self.docker.has_secret(kind, &id).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                FactUpdate::Secret(want.clone(), self.learned(exists, FactSource::Engine))
+            }
             FactQuery::Tasks(_)
             | FactQuery::Record(_)
             | FactQuery::Journal

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::check::image_check_input;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::check::{about_image, about_reference};
+use crate::check::{about_image, about_reference, data_step};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
 use crate::pins::{EffectiveImage, ImageOrigin, effective};
@@ -101,14 +101,9 @@ impl PinnedImage<'_> {
             } else {
                 ImageCheckReason::Manifest(doc)
             };
-            found.extend(about_image(&ImageCheckInput {
-                group,
-                services: self.services.clone(),
-                world,
-                facts,
-                image,
-                by,
-            }));
+            let case = ImageCheckInput { group, services: self.services.clone(), world, facts, image, by };
+            found.extend(about_image(&case));
+            found.extend(case.each(|service| data_step::check(&case, service)));
         }
         found
     }

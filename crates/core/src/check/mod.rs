@@ -1,5 +1,6 @@
 //! Checks: findings about a pin document and the images it names, each with its position in the text.
 
+pub(crate) mod data_step;
 pub(crate) mod database_order;
 mod failures;
 pub mod image_check_input;
@@ -9,12 +10,13 @@ mod lookup_diagnosis;
 mod pin_text;
 pub mod planned_update;
 mod registry;
+pub(crate) mod removed_secrets;
 pub mod replicas;
 pub mod rollback_without_registry;
 mod room;
 pub mod running_image_checks;
 mod tags;
-mod versions;
+pub(crate) mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -28,13 +30,12 @@ use images_by_pin::{PinnedImage, wishes};
 
 use super::finding::{Code, Finding, Severity};
 use super::image::ImageRef;
-use super::image_tag::keeps_data;
 use super::journal::ChangeEntry;
 use super::pins::{MANIFEST, PinDoc, PinScope};
 use super::registry::{Fact, FactSource, Facts};
 use super::swarm::Service;
 use super::world::World;
-use crate::history::{in_force, last_healthy};
+use crate::history::in_force;
 use crate::name_list::join_names;
 use crate::pins::ImageOrigin;
 use crate::registry::FactQuery;
@@ -113,17 +114,13 @@ pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> 
         wants.insert(FactQuery::Versions);
     }
     for wish in wishes.iter().filter(|wish| wish.effective.origin != ImageOrigin::Runs) {
-        // Version and base system of a database are compared with the image that last ran healthy, so that
-        // image is queried too.
-        let before =
-            wish.services.iter().filter_map(|service| ImageRef::parse(&last_healthy(world, group, service)?).ok());
-        let keeps = |before: &ImageRef| {
-            keeps_data(before) && Some(&before.text) != wish.image.as_ref().map(|image| &image.text)
-        };
-        for before in before.filter(keeps) {
-            wants.extend(before.digest.as_ref().map(|digest| FactQuery::ImageInfo(before.by_digest(digest))));
-        }
         if let Some(image) = &wish.image {
+            let by = ImageCheckReason::Pin(doc);
+            let case = ImageCheckInput { group, services: wish.services.clone(), world, facts, image, by };
+            for service in &wish.services {
+                wants.extend(versions::queries(&case, service));
+                wants.extend(data_step::queries_beyond_tags(&case, service));
+            }
             let named: BTreeSet<_> = wish.services.iter().map(|service| doc.rules_for(group, service).base).collect();
             for named in named {
                 wants.extend(image_wants(image, named.as_deref(), facts));
@@ -197,6 +194,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Engine(text) => facts.engine(text).answered(),
         FactQuery::Versions => facts.versions().answered(),
         FactQuery::Login(host) => facts.login(host).answered(),
+        FactQuery::Secret { .. } => facts.exists(want).answered(),
         FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal

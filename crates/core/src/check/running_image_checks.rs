@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{tags, versions};
+use super::{data_step, removed_secrets, tags, versions};
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::check::image_content;
 use crate::finding::{Code, Finding, Severity};
@@ -32,7 +32,15 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         let Ok(image) = ImageRef::parse(text) else { continue };
         let case = ImageCheckInput { group, services, world, facts, image: &image, by: ImageCheckReason::Back };
         let unpinned = |service: &Service| in_force.effective(group, service).is_none();
-        found.extend(case.each(|_| tags::tag_moved(&image, facts)));
+        if let Some(tag) = moved_tag(&image, facts) {
+            let case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
+            let moved =
+                |service: &Service| Some(tags::unless_data_changes(tags::tag_moved(&image, facts)?, &case, service));
+            found.extend(case.each(moved));
+            // A pin of this tag has the finding already.
+            let is_pin = |service: &Service| in_force.effective(group, service).is_some_and(|(_, pin)| pin == tag.text);
+            found.extend(case.each(|service| data_step::behind_moved_tag(&case, service).filter(|_| !is_pin(service))));
+        }
         let up = |service: &Service| world.health(&service.id).is_some_and(|health| health.running > 0);
         found.extend(case.each(|service| tags::gone(&image, facts, up(service))));
         // There is no digest to pin, and nothing to pull, if the registry does not have the image.
@@ -55,8 +63,14 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
             }
         }
     }
+    found.extend(world.members(group).filter_map(|service| removed_secrets::check(service, world, facts)));
     found.extend(manifest_old(facts));
     found
+}
+
+/// Returns a running image without its digest, if its tag names another image now.
+fn moved_tag(running: &ImageRef, facts: &Facts) -> Option<ImageRef> {
+    tags::tag_moved(running, facts).and_then(|_| ImageRef::parse(running.without_digest()).ok())
 }
 
 /// Returns the description of a running image, if known.
@@ -115,7 +129,13 @@ pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQ
         if is_postgres(service) {
             wants.insert(FactQuery::Versions);
         }
+        if let Some(tag) = ImageRef::parse(service.image()).ok().and_then(|image| moved_tag(&image, facts)) {
+            let by = ImageCheckReason::Back;
+            let case = ImageCheckInput { group, services: vec![service], world, facts, image: &tag, by };
+            wants.extend(data_step::queries_beyond_tags(&case, service));
+        }
     }
+    wants.extend(world.members(group).flat_map(removed_secrets::queries));
     wants.retain(|want| !super::is_answered(want, facts));
     wants
 }

@@ -1,5 +1,6 @@
 //! Checks of tags and digests: whether they match, and whether the tag can move.
 
+use crate::check::data_step;
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
@@ -37,7 +38,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint)
         })
     }));
-    found.extend(case.each(|service| moved(case.image, service, case.facts)));
+    found.extend(case.each(|service| moved(case, service)));
     found
 }
 
@@ -71,9 +72,21 @@ fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
 
 /// Reports that the tag of the running image names another image now, if the pin `image` is that tag
 /// without a digest.
-fn moved(image: &ImageRef, service: &Service, facts: &Facts) -> Option<FindingWithoutSubject> {
+fn moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let running = ImageRef::parse(service.image()).ok()?;
-    (image.digest.is_none() && running.without_digest() == image.text).then(|| tag_moved(&running, facts)).flatten()
+    let is_pinned = case.image.digest.is_none() && running.without_digest() == case.image.text;
+    let said = is_pinned.then(|| tag_moved(&running, case.facts)).flatten()?;
+    Some(unless_data_changes(said, case, service))
+}
+
+/// Removes the advice to follow a moved tag if the image that it names now changes the data. `case` has the tag without a digest.
+pub(super) fn unless_data_changes(
+    moved: FindingWithoutSubject,
+    case: &ImageCheckInput<'_>,
+    service: &Service,
+) -> FindingWithoutSubject {
+    let changes_data = data_step::behind_moved_tag(case, service).is_some();
+    if changes_data { FindingWithoutSubject { hint: String::new(), ..moved } } else { moved }
 }
 
 /// Reports that the tag of a running image names another digest now.

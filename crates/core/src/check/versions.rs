@@ -1,29 +1,29 @@
 //! Checks of versions: the requested ones, those of the version manifest, and those that ran here before.
 
+use std::collections::BTreeSet;
+
+use crate::base_system::BaseSystem;
+use crate::check::data_step::{self, Comparison};
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{last_healthy, ran_here};
-use crate::image::{ImageRef, short};
-use crate::image_tag::{PgEdgeTag, Version, distribution, is_postgresql, keeps_data, leading, store};
+use crate::history::ran_here;
+use crate::image::{ImageRef, apart, short};
+use crate::image_tag::{PgEdgeTag, Version};
 use crate::pins::PinDoc;
 use crate::pins::{asked, image_of_manifest};
-use crate::registry::{Facts, ImageInfo, Stability, VersionEntry, VersionManifest};
+use crate::registry::{FactQuery, Facts, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
+use crate::release::{Release, is_older};
 use crate::swarm::Service;
 use crate::swarm::is_postgres;
 use crate::tag_scheme::TagScheme;
 
-/// The label that holds an image's version (OCI image-spec, annotations).
-const VERSION: &str = "org.opencontainers.image.version";
-/// The annotation that holds the name of an image's base image (OCI image-spec, annotations).
-const BASE: &str = "org.opencontainers.image.base.name";
-
-/// Returns all findings about versions; for a rollback, only a downgrade.
+/// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else {
         return case.each(|service| older(case, service));
     };
     let mut found = case.each(|service| mismatch(case, doc, service));
-    found.extend(case.each(|service| jump(case, service).or_else(|| older(case, service))));
+    found.extend(case.each(|service| older(case, service)));
     found.extend(case.each(|service| family(case, service)));
     let manifest = case.facts.versions().known();
     if let Some(manifest) = manifest {
@@ -34,6 +34,14 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         found.extend(case.each(|service| newer_version(manifest, case.image, service, case.facts)));
     }
     found
+}
+
+/// Returns the queries for comparing a new image with the one that last ran healthy.
+pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
+    let is_needed = |comparison: &Comparison<'_>| {
+        comparison.may_hold_data() || releases_of_two_schemes(&comparison.before, case.image).is_some()
+    };
+    Comparison::with_last_healthy(case, service).filter(is_needed).iter().flat_map(Comparison::descriptions).collect()
 }
 
 fn pg_tag(image: &ImageRef) -> Option<PgEdgeTag> {
@@ -75,82 +83,44 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     Some(FindingWithoutSubject::new(Severity::Error, Code::VersionMismatch, message, hint))
 }
 
-/// Returns the version of an image with its scheme, from its tag or else from its label.
-fn version(image: &ImageRef, about: Option<&ImageInfo>) -> Option<(Version, TagScheme)> {
-    let dated = |text: &str| leading(text).zip(TagScheme::of(text));
-    let by_tag = || {
-        let tag = image.tag.as_deref()?;
-        let of_store = PgEdgeTag::parse(tag).map(|tag| tag.postgres).or_else(|| store(image));
-        of_store.map(|version| (version, TagScheme::Version)).or_else(|| dated(tag))
+/// Returns the releases of two tags of a repository that changed from versions to dates, or the other way.
+fn releases_of_two_schemes(old: &ImageRef, new: &ImageRef) -> Option<(Release, Release)> {
+    let releases = Release::parse(old.tag.as_deref()?).zip(Release::parse(new.tag.as_deref()?));
+    releases.filter(|(of_old, of_new)| old.same_repository(new) && !of_old.scheme.is_comparable(of_new.scheme))
+}
+
+/// Returns whether the image under check is of an earlier year, where the numbers of the tags cannot be compared.
+fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -> bool {
+    let year = |release: &Release, about: Option<&ImageInfo>| {
+        // A reproducible build has a made-up time, such as 1970, which is no year of a tag either.
+        let built = || TagScheme::year(about?.created()?.date(0).get(..4)?);
+        TagScheme::year(&release.version.major().to_string()).or_else(built)
     };
-    by_tag().or_else(|| dated(about?.note(VERSION)?))
-}
-
-/// Returns the image that last ran healthy in a service, if it is not the image under check.
-fn before(case: &ImageCheckInput<'_>, service: &Service) -> Option<ImageRef> {
-    let before = ImageRef::parse(&last_healthy(case.world, case.group, service)?).ok()?;
-    (before.text != case.image.text).then_some(before)
-}
-
-fn holds_data(case: &ImageCheckInput<'_>, service: &Service, before: &ImageRef) -> bool {
-    is_postgres(service) || keeps_data(before) || keeps_data(case.image) && before.same_repository(case.image)
-}
-
-/// Reports another major version of a database than the one that last ran healthy. The service's spec is
-/// not used for this: its image may never have started.
-fn jump(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let before = before(case, service)?;
-    if !holds_data(case, service, &before) || case.ran_in(service) {
-        return None;
-    }
-    let (old, of_old) = version(&before, about_of(case, &before))?;
-    let (new, of_new) = version(case.image, case.image_info())?;
-    // A year is no major version.
-    if !of_old.is_comparable(of_new) || of_old.is_date() || of_new.is_date() {
-        return None;
-    }
-    let (old, new) = (old.major(), new.major());
-    // No PostgreSQL is older than 8; smaller numbers are build numbers.
-    let is_pg = is_postgres(service) || is_postgresql(case.image) || is_postgresql(&before);
-    let counts_builds = is_pg && old.min(new) < 8;
-    if old == new || counts_builds {
-        return None;
-    }
-    let ran = ran_here(case.world, case.group, service, &before.text);
-    let known = if ran { "it last ran healthy on" } else { "its newest known version is" };
-    let message = format!("{known} {old}; {new} requires a data migration");
-    let hint = format!("migrate the data first (pg_upgrade, or dump and restore), or stay on {old}");
-    Some(FindingWithoutSubject::new(Severity::Error, Code::MajorJump, message, hint))
-}
-
-fn about_of<'a>(case: &ImageCheckInput<'a>, image: &ImageRef) -> Option<&'a ImageInfo> {
-    let digest = image.digest.as_ref()?;
-    case.facts.image_info(&image.by_digest(digest)).known().map(AsRef::as_ref)
-}
-
-/// Returns whether one version is newer than another. `17` and `17.9` are neither newer nor older than each other.
-fn is_after(one: &Version, other: &Version) -> bool {
-    one > other && !one.has_prefix(other)
+    let Some((old, new)) = releases_of_two_schemes(&comparison.before, case.image) else { return false };
+    year(&old, comparison.about_before()).zip(year(&new, case.image_info())).is_some_and(|(old, new)| new < old)
 }
 
 /// Reports an older version of the repository than the one that last ran healthy: an info if this image ran
 /// in the service before, else a warning.
 fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let before = before(case, service)?;
-    let is_newer = |old: &ImageRef| match (pg_tag(old), pg_tag(case.image)) {
-        (Some(old), Some(new)) if old.postgres == new.postgres => is_after(&old.spock, &new.spock),
-        (Some(old), Some(new)) => is_after(&old.postgres, &new.postgres),
-        _ => version(old, None)
-            .zip(version(case.image, None))
-            .is_some_and(|((old, of_old), (new, of_new))| of_old.is_comparable(of_new) && is_after(&old, &new)),
-    };
-    if !before.same_repository(case.image) || !is_newer(&before) {
+    let comparison = Comparison::with_last_healthy(case, service)?;
+    let before = &comparison.before;
+    let by_tags = is_older(case.image.tag_or_latest(), before.tag_or_latest());
+    let versions = comparison.product().map(|product| comparison.versions(product));
+    let by_product = matches!(versions, Some((Some(old), Some(new))) if new.compare(&old).is_lt());
+    if !before.same_repository(case.image) || !(by_tags || by_product || is_of_earlier_year(case, &comparison)) {
+        return None;
+    }
+    // A step back that changes the data has a finding that says more.
+    if by_product && data_step::check(case, service).is_some() {
         return None;
     }
     let back = case.ran_in(service);
     let ran = ran_here(case.world, case.group, service, &before.text);
     let known = if ran { "which ran healthy here" } else { "which this service had" };
-    let message = format!("{} is older than {}, {known}", case.image.short(false), before.short(false));
+    let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
+    let (new, old) = apart(&resolved, &before.text);
+    let message = format!("{new} is older than {old}, {known}");
     let (severity, hint) = if back {
         (Severity::Info, String::new())
     } else {
@@ -166,28 +136,28 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
 /// Warns about another base system under a database: its C library sorts text differently, which can
 /// corrupt indexes.
 fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let before = before(case, service)?;
-    if !holds_data(case, service, &before) || case.ran_in(service) {
+    let comparison = Comparison::with_last_healthy(case, service)?;
+    if !comparison.product()?.sorts_by_c_library || case.ran_in(service) {
         return None;
     }
-    let by_tag = |image: &ImageRef| image.tag.as_deref().and_then(distribution);
-    let by_note = |about: Option<&ImageInfo>| distribution(about?.note(BASE)?.rsplit([':', '/']).next()?);
-    let (old, new) = (
-        by_tag(&before).or_else(|| by_note(about_of(case, &before))),
-        by_tag(case.image).or_else(|| by_note(case.image_info())),
-    );
-    // If one base system is unknown, only `alpine` in a tag counts as a difference: one image's annotation
-    // is not enough.
-    let by_tags = (by_tag(&before) == Some("alpine")) != (by_tag(case.image) == Some("alpine"));
-    let differ = if old.is_some() && new.is_some() {
-        old != new
-    } else {
-        by_tags && (old, new) == (by_tag(&before), by_tag(case.image))
+    let by_tag = |image: &ImageRef| BaseSystem::named_in(image.tag.as_deref()?);
+    let by_note = |about: Option<&ImageInfo>| BaseSystem::named_in(named_base(about?)?.rsplit('/').next()?);
+    let (old_tag, new_tag) = (by_tag(&comparison.before), by_tag(case.image));
+    let is_in_a_tag = old_tag.is_some() || new_tag.is_some();
+    let (old, new) =
+        (old_tag.or_else(|| by_note(comparison.about_before())), new_tag.or_else(|| by_note(case.image_info())));
+    let differ = match (&old, &new) {
+        (Some(old), Some(new)) => old.differs_from(new),
+        // A tag without a base follows the newest one. One image's annotation is not enough: few images have it.
+        _ => is_in_a_tag,
     };
     if !differ {
         return None;
     }
-    let word = |of: Option<&'static str>| of.unwrap_or("another base");
+    // An image on Alpine says so in its tag.
+    let is_alpine = [&old, &new].into_iter().flatten().any(|base| base.to_string() == "alpine");
+    let unnamed = if is_alpine { "another base" } else { "a base that is not named" };
+    let word = |base: Option<BaseSystem>| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string());
     let message = format!(
         "from {} to {}: the C library may sort text differently, and indexes on text may be corrupt",
         word(old),
@@ -343,49 +313,4 @@ pub(crate) fn newer_than_runs(
         newer_build(entry, running)
     };
     build().into_iter().chain(newer_version(manifest, running, service, facts)).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::sample;
-    use crate::swarm::{GroupKey, TaskState};
-    use crate::world::{Observation, World};
-
-    /// Returns the codes for a pin in a service that runs `runs`.
-    fn codes(runs: &str, pin: &str) -> Vec<String> {
-        let service = sample::service("web", runs);
-        let group = GroupKey::of(&service);
-        let mut world = World::default();
-        world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
-        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
-        let tasks = vec![sample::task("1", &service, "a", TaskState::Running, 86_400)];
-        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        let (doc, facts, image) = (PinDoc::default(), Facts::default(), ImageRef::parse(pin).unwrap());
-        let by = ImageCheckReason::Pin(&doc);
-        let case = ImageCheckInput {
-            group: &group,
-            services: vec![&service],
-            world: &world,
-            facts: &facts,
-            image: &image,
-            by,
-        };
-        check(&case).into_iter().map(|finding| finding.code).collect()
-    }
-
-    #[test]
-    fn a_date_is_neither_newer_nor_another_major_version() {
-        for (runs, pin, expected) in [
-            ("r.io/media/player:2021.12.16", "r.io/media/player:10.11.4", vec![]),
-            ("r.io/media/player:20.04.1", "r.io/media/player:10.11.4", vec![]),
-            ("r.io/media/player:2021.12.16", "r.io/media/player:2020.04.1", vec!["downgrade"]),
-            ("r.io/media/player:10.11.4", "r.io/media/player:10.10.0", vec!["downgrade"]),
-            ("r.io/a/mongo:2021.12.16", "r.io/a/mongo:7.0.1", vec![]),
-            ("r.io/a/mongo:2021.12.16", "r.io/a/mongo:2022.01.02", vec![]),
-            ("r.io/a/mongo:6.0.1", "r.io/a/mongo:7.0.1", vec!["major-jump"]),
-        ] {
-            assert_eq!(codes(runs, pin), expected, "{runs} {pin}");
-        }
-    }
 }

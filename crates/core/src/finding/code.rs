@@ -143,18 +143,18 @@ codes! {
         "the version manifest marks 17.11-spock5.0.10-standard-1 as under development";
         "Pin a stable image of the same version.";
         "pgEdge control-plane, `stability` of the version manifest";
-    MajorJump = "major-jump", "error":
-        "The database's major version differs from the last one that ran healthy here: its data directory needs a migration.";
+    MajorJump = "major-jump", "error; warning for an upgrade in place, a rollback, a tag that moved, or an unknown version":
+        "The product's version differs from the last one that ran here in a way that changes its data. The version comes from the image's variables, such as `PG_MAJOR`, or else from its tag.";
         "it last ran healthy on 16; 17 requires a data migration";
-        "Migrate (pg_upgrade, or dump and restore), or stay within the major version.";
-        "PostgreSQL documentation, \"Upgrading a PostgreSQL Cluster\"";
-    Downgrade = "downgrade", "warning; info for a rollback":
-        "The version is older than the last one that ran healthy here.";
+        "Follow the product's advice in the hint, or stay on the version that runs.";
+        "the upgrade notes of each product, such as PostgreSQL's \"Upgrading a PostgreSQL Cluster\"";
+    Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
+        "The version, prerelease or build is older than the last one that ran healthy here. A date and a version are compared by year.";
         "17.9 is older than 17.10, which ran healthy here";
         "Pin the newer version, or acknowledge it.";
         "PostgreSQL release notes: minor releases may need steps that an older one does not know";
     FamilyChange = "family-change", "warning":
-        "The base system differs from that of the last image that ran healthy here: sorting and extensions may differ.";
+        "The base system under PostgreSQL differs from that of the last image that ran healthy here, or only one of the tags names it: sorting and extensions may differ.";
         "from alpine to another base: the C library may sort text differently, and indexes on text may be corrupt";
         "Choose a tag on the same base, or reindex.";
         "PostgreSQL wiki, \"Locale data changes\"";
@@ -250,7 +250,7 @@ codes! {
         "Replace the reference with `docker service update --secret-rm` and `--secret-add`, or `--config-rm` and `--config-add`.";
         "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
     RolloutActive = "rollout-active", "warning; info for a rollback; error for another number of replicas":
-        "The service's rollout is running or paused; any edit resumes it.";
+        "The service's rollout is running or paused; any edit resumes it. A one-shot that has run to its end has none, although Docker says `paused`.";
         "its rollout is paused; applying this plan resumes it with the new image";
         "Wait for it to end, or roll back (`R`); otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
@@ -265,13 +265,13 @@ codes! {
         "If that is how the service works, apply with `--on-failure continue`: it then keeps the new tasks.";
         "Docker Engine API, RestartPolicy: `any` also restarts tasks that succeeded";
     DangerousPolicy = "update-policy", "warning; info for a rollback":
-        "The update policy in force can stop more tasks than expected.";
+        "The update policy in force can stop more tasks than expected. Or it rolls a one-shot back when its task ends.";
         "its update policy replaces all tasks at once (parallelism 0)";
         "Run `docker service update --update-parallelism 1 --update-failure-action pause SERVICE` first.";
         "Docker Engine API, UpdateConfig";
     WillBeOverwritten = "will-be-overwritten", "info; warning if a database instance is stopped or started":
         "Another tool owns this service and will replace its image or its number of replicas.";
-        "the next `docker stack deploy` replaces this image with the one in the stack file";
+        "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with `--resolve-image changed` or `never` and the file's image is unchanged";
         "Make the same change there: `Y` in the console copies what to write.";
         "pgEdge control-plane documentation; docker stack deploy, --resolve-image";
     NotScalable = "not-scalable", "error":
@@ -332,7 +332,7 @@ codes! {
         "Find the cause first: a node, or something that the service needs at its start.";
         "the engine's tasks";
     FailedHere = "failed-here", "warning":
-        "This image failed here before.";
+        "This image failed here before, or was rolled back.";
         "2.9 failed here before";
         "Find the reason first: press `h` for the history, `l` for the logs.";
         "pinnace's history, and the engine's task history";

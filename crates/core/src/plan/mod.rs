@@ -30,6 +30,7 @@ mod scale;
 mod task_forecast;
 #[cfg(test)]
 mod tests;
+mod unit_checks;
 mod unit_order;
 mod unit_planning;
 mod untrusted_rollback;

@@ -268,6 +268,7 @@ impl<'a> Planner<'a> {
         for at in 0..self.units.len() {
             self.place_findings(at, &loads);
         }
+        self.check_units();
         self.other_causes();
         self.override_guesses();
         self.block();

@@ -5,11 +5,13 @@
 mod table;
 #[cfg(test)]
 mod tests;
+mod version;
 
 use std::ops::RangeInclusive;
 
 use crate::image::ImageRef;
-use table::{PRODUCTS, TOOLS};
+use table::{POSTGRESQL, PRODUCTS, TOOLS};
+pub use version::{is_version_variable, version_numbers};
 
 /// A program that keeps data between its versions.
 #[derive(Debug, PartialEq, Eq)]
@@ -77,13 +79,23 @@ impl Product {
     }
 
     /// Returns the product that keeps its data in a folder of a container, or in a parent of it.
-    pub fn of_data_directory(mount_target: &str) -> Option<&'static Self> {
-        PRODUCTS.iter().find(|product| product.keeps_data_in(mount_target))
+    pub(crate) fn of_data_directory(mount_target: &str) -> Option<&'static Self> {
+        Self::all_of_data_directory(mount_target).next()
+    }
+
+    /// Returns each product that keeps its data there: a fork keeps the folder of its origin.
+    pub(crate) fn all_of_data_directory(mount_target: &str) -> impl Iterator<Item = &'static Self> {
+        PRODUCTS.iter().filter(move |product| product.keeps_data_in(mount_target))
+    }
+
+    /// Returns PostgreSQL, for a service that its labels make one.
+    pub(crate) fn postgresql() -> &'static Self {
+        &POSTGRESQL
     }
 
     fn keeps_data_in(&self, mount_target: &str) -> bool {
-        let rests = self.data_directories.iter().filter_map(|folder| mount_target.strip_prefix(folder));
-        rests.into_iter().any(|rest| rest.is_empty() || rest.starts_with('/'))
+        let mut rests = self.data_directories.iter().filter_map(|folder| mount_target.strip_prefix(folder));
+        rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
     }
 }
 

@@ -2,7 +2,9 @@
 //!
 //! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
 
+use crate::secret_reference::SecretKind;
 use crate::swarm::GroupKey;
+use crate::time::Time;
 
 /// A query that must be answered before a plan or a check is complete.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -31,10 +33,20 @@ pub enum FactQuery {
     Network(String),
     /// The operator's credentials for a registry, by its host.
     Login(String),
+    /// The existence of a secret or a config that a spec names.
+    Secret {
+        /// Secret or config.
+        kind: SecretKind,
+        /// The id by which the spec names it.
+        id: String,
+        /// The start of the rollback that brought the spec. An answer holds for that spec only: between two rollbacks, a secret
+        /// can be removed.
+        since: Option<Time>,
+    },
 }
 
 impl FactQuery {
-    /// Returns whether the cluster answers the query, into its world; registries and this machine answer the others.
+    /// Returns whether the cluster answers the query, into its world; the answers to the others are facts.
     pub fn is_for_cluster(&self) -> bool {
         matches!(self, Self::Tasks(_) | Self::Record(_) | Self::Journal | Self::ExternalDeploys(_) | Self::Network(_))
     }

@@ -31,6 +31,8 @@ pub enum FactUpdate {
     Versions(Fact<Arc<VersionManifest>>),
     /// True if the operator has credentials for a registry, by its host.
     Login(String, Fact<bool>),
+    /// True if the secret or config of a [`FactQuery::Secret`] exists.
+    Secret(FactQuery, Fact<bool>),
 }
 
 impl FactUpdate {
@@ -43,6 +45,7 @@ impl FactUpdate {
             Self::Engine(reference, _) => FactQuery::Engine(reference.clone()),
             Self::Versions(_) => FactQuery::Versions,
             Self::Login(host, _) => FactQuery::Login(host.clone()),
+            Self::Secret(query, _) => query.clone(),
         }
     }
 }
@@ -61,6 +64,7 @@ pub struct Facts {
     /// The states of queries about the swarm; the world holds their answers.
     swarm: BTreeMap<FactQuery, Fact<()>>,
     logins: BTreeMap<String, Fact<bool>>,
+    secrets: BTreeMap<FactQuery, Fact<bool>>,
     /// The time at which a registry that does not answer now had an image, by reference.
     had: BTreeMap<String, Time>,
     allowances: BTreeMap<String, RateLimit>,
@@ -78,6 +82,11 @@ impl Facts {
     /// Returns whether the operator has credentials for a registry host.
     pub fn login(&self, host: &str) -> &Fact<bool> {
         of(&self.logins, host)
+    }
+
+    /// Returns whether the secret or config of a [`FactQuery::Secret`] exists.
+    pub(crate) fn exists(&self, query: &FactQuery) -> &Fact<bool> {
+        self.secrets.get(query).unwrap_or(&Fact::Unknown)
     }
 
     /// Returns the image that a reference names.
@@ -197,6 +206,7 @@ impl Facts {
             FactUpdate::Engine(reference, fact) => drop(self.engine.insert(reference, fact)),
             FactUpdate::Versions(fact) => (self.versions, self.renews_versions) = (fact, false),
             FactUpdate::Login(host, fact) => drop(self.logins.insert(host, fact)),
+            FactUpdate::Secret(query, fact) => drop(self.secrets.insert(query, fact)),
         }
     }
 
@@ -228,6 +238,7 @@ impl Facts {
                 FactQuery::Versions if self.versions.known().is_some() => {}
                 FactQuery::Versions => self.versions = Fact::Pending,
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
+                want @ FactQuery::Secret { .. } => drop(self.secrets.insert(want, Fact::Pending)),
                 want @ (FactQuery::Tasks(_)
                 | FactQuery::Record(_)
                 | FactQuery::Journal
@@ -260,6 +271,7 @@ impl Facts {
             FactQuery::Engine(reference) => unknown(&self.engine, reference),
             FactQuery::Versions => self.renews_versions || matches!(self.versions, Fact::Unknown),
             FactQuery::Login(host) => unknown(&self.logins, host),
+            FactQuery::Secret { .. } => matches!(self.exists(want), Fact::Unknown),
             FactQuery::Tasks(_)
             | FactQuery::Record(_)
             | FactQuery::Journal
@@ -295,6 +307,7 @@ impl Facts {
             FactQuery::Versions if self.versions.known().is_some() => self.renews_versions = true,
             FactQuery::Versions => self.versions = Fact::Unknown,
             FactQuery::Login(host) => drop(self.logins.remove(host)),
+            FactQuery::Secret { .. } => drop(self.secrets.remove(want)),
             _ => drop(self.swarm.remove(want)),
         }
     }
@@ -305,6 +318,7 @@ impl Facts {
     pub fn forget_tags(&mut self) {
         self.swarm.clear();
         self.logins.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.secrets.retain(|_, fact| matches!(fact, Fact::Pending));
         let lasts = |reference: &str, known: bool| reference.contains('@') && known;
         for facts in [&mut self.images, &mut self.engine] {
             facts.retain(|reference, fact| matches!(fact, Fact::Pending) || lasts(reference, fact.known().is_some()));

@@ -93,6 +93,9 @@ pub struct ImageConfig {
     pub health: Vec<String>,
     /// The names of the environment variables.
     pub env: Vec<String>,
+    /// The version numbers in those variables that hold the version of a known product, such as `PG_MAJOR`, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub versions: BTreeMap<String, String>,
     /// The build steps, oldest first.
     pub history: Vec<BuildStep>,
 }

@@ -1,5 +1,7 @@
 //! The names in a service spec: ports, mounts, networks, secrets, configs and environment variables, without any value.
 
+use crate::secret_reference::SecretReference;
+
 /// A list of names in one allocation, because each of thousands of services has dozens.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NameList(Box<str>);
@@ -40,6 +42,8 @@ pub struct SpecNames {
     pub configs: NameList,
     /// The names of the environment variables.
     pub environment: NameList,
+    /// The secrets and configs as the engine identifies them.
+    pub references: Vec<SecretReference>,
 }
 
 #[cfg(test)]

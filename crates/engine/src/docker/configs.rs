@@ -20,6 +20,7 @@ use super::client::{Docker, encoded, filters};
 use super::error::DockerError;
 use super::json_list_splitter::JsonListSplitter;
 use pinnace_core::sanitize::clean;
+use pinnace_core::secret_reference::SecretKind;
 use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::time::Time;
 
@@ -154,6 +155,24 @@ impl Docker {
         let body = self.get_bytes(what, &format!("/configs/{}", encoded(id_or_name))).await?;
         let raw: &RawValue = serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
         self.stored(raw).ok_or_else(|| DockerError::bad(what, "it is not a config"))
+    }
+
+    /// Returns whether a secret or a config exists, by its id. The body of the answer is not read: a config's has its data.
+    ///
+    /// # Errors
+    /// A fault if that is not known.
+    pub(crate) async fn has_secret(&self, kind: SecretKind, id: &str) -> Result<bool, DockerError> {
+        let word = kind.word();
+        match self.get_stream(&format!("looking for a {word}"), &format!("/{word}s/{}", encoded(id))).await {
+            Ok(_) => Ok(true),
+            // A proxy may answer 404 to a call that it does not pass on; these words are the engine's.
+            Err(DockerError::Http { status: 404, message, .. })
+                if message.contains(&format!("{word} {id} not found")) =>
+            {
+                Ok(false)
+            }
+            Err(fault) => Err(fault),
+        }
     }
 
     /// Reads a config, with its times on this machine's clock.

@@ -56,7 +56,8 @@ impl RegistryClientInner {
     ) -> Result<Arc<ParsedImageConfig>, LookupError> {
         let cell = self.configs.cell(digest);
         let read = cell.get_or_try_init(|| async {
-            if let Some(stored) = self.disk.get(image, digest).await.and_then(|text| serde_json::from_str(&text).ok()) {
+            let stored = self.disk.get(image, digest).await.and_then(|text| serde_json::from_str(&text).ok());
+            if let Some(stored) = stored.filter(ParsedImageConfig::is_complete) {
                 return Ok(Arc::new(stored));
             }
             let body = self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await?;

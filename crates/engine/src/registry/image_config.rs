@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use pinnace_core::image::{Digest, Platform};
+use pinnace_core::product::{is_version_variable, version_numbers};
 use pinnace_core::registry::{BuildStep, ImageConfig};
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::{CollectMap as _, SharedSort as _};
@@ -27,6 +28,14 @@ pub(super) struct ParsedImageConfig {
     pub config: ImageConfig,
 }
 
+impl ParsedImageConfig {
+    /// Returns whether it has all version numbers: the pinnace that stored it may have known fewer products.
+    pub(super) fn is_complete(&self) -> bool {
+        let ImageConfig { env, versions, .. } = &self.config;
+        env.iter().all(|name| versions.contains_key(name) || !is_version_variable(name, env))
+    }
+}
+
 /// Cleans a text from a registry and limits its length.
 pub(super) fn short(text: &str) -> String {
     let cleaned = clean(text);
@@ -43,7 +52,9 @@ pub(super) fn read(body: &[u8]) -> ParsedImageConfig {
     let diff_ids = items(&all["rootfs"]["diff_ids"]).map(|it| Digest::parse(it.as_str()?)).collect();
     let run = &all["config"];
     let health = words(&run["Healthcheck"]["Test"]);
-    let env = words(&run["Env"]).into_iter().map(|it| it.split('=').next().unwrap_or_default().to_owned());
+    let entries = words(&run["Env"]);
+    let env = entries.iter().map(|it| it.split('=').next().unwrap_or_default().to_owned());
+    let env: Vec<String> = env.filter(|name| !name.is_empty()).collect();
     let config = ImageConfig {
         created: all["created"].as_str().and_then(Time::parse),
         labels: pairs(&run["Labels"]),
@@ -56,7 +67,8 @@ pub(super) fn read(body: &[u8]) -> ParsedImageConfig {
         stop_signal: text(&run["StopSignal"]),
         // `NONE` disables an inherited health check.
         health: if health.first().is_some_and(|it| it == "NONE") { Vec::new() } else { health },
-        env: env.filter(|name| !name.is_empty()).collect(),
+        versions: version_numbers(&entries, &env),
+        env,
         history: items(&all["history"]).take(MANY).map(step).collect(),
     };
     let known = !platform.is_unknown() && !platform.os.is_empty();
@@ -169,6 +181,18 @@ mod tests {
         );
         assert_eq!(config.labels.into_iter().collect::<Vec<_>>(), [("a".to_owned(), "1".to_owned())]);
         assert_eq!(config.history.iter().map(|step| step.empty).collect::<Vec<_>>(), [false, true]);
+    }
+
+    #[test]
+    fn of_variables_only_the_version_numbers_of_products_are_kept() {
+        let env =
+            ["PG_MAJOR=16", "MARIADB_VERSION=1:10.11.14+maria", "MYSQL_MAJOR=innovation", "APP_VERSION=7", "PIN=1234"];
+        let mut parsed = read(serde_json::json!({"config": {"Env": env}}).to_string().as_bytes());
+        let kept = serde_json::json!({"PG_MAJOR": "16", "MARIADB_VERSION": "10.11.14", "MYSQL_MAJOR": ""});
+        assert_eq!(serde_json::json!(parsed.config.versions), kept);
+        assert!(parsed.is_complete());
+        parsed.config.versions.clear();
+        assert!(!parsed.is_complete(), "a stored configuration without them is read again");
     }
 
     #[test]

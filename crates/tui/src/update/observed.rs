@@ -97,6 +97,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Tags(..)
         | FactUpdate::Engine(..)
         | FactUpdate::Versions(_)
+        | FactUpdate::Secret(..)
         | FactUpdate::Login(..) => None,
     };
     one.facts.take(learned);

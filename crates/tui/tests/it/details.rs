@@ -23,6 +23,7 @@ fn named() -> Vec<One> {
         secrets: names(&["tls-key"]),
         configs: names(&["nginx.conf"]),
         environment: names(&["LOG_LEVEL", "PGHOST"]),
+        references: Vec::new(),
     };
     let web = One::new("shop_web", "nginx:1.29", 1).stack("shop").up("mgr-1", 5000);
     vec![web.with(|one| *one.service.names = names)]

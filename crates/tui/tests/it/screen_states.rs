@@ -259,6 +259,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
             FactUpdate::Login(host, Fact::Known { value: false, at: NOW, via: FactSource::Curated })
         }
         FactQuery::Packages(_)
+        | FactQuery::Secret { .. }
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::{flag, list, member, number, text};
 use pinnace_core::sanitize::clean;
+use pinnace_core::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::SpecNames;
 
 /// Reads the names in a service spec.
@@ -16,6 +17,8 @@ pub(super) fn spec_names(spec: &Value) -> SpecNames {
         networks => networks,
     };
     let variable = |entry: &Value| entry.as_str().map(|entry| clean(entry.split('=').next().unwrap_or_default()));
+    let secrets = container("/Secrets").map(|entry| reference(entry, SecretKind::Secret, "Secret"));
+    let configs = container("/Configs").map(|entry| reference(entry, SecretKind::Config, "Config"));
     SpecNames {
         ports: list(spec, "/EndpointSpec/Ports").iter().map(port).collect(),
         mounts: container("/Mounts").map(mount).collect(),
@@ -23,7 +26,25 @@ pub(super) fn spec_names(spec: &Value) -> SpecNames {
         secrets: container("/Secrets").map(|secret| text(secret, "/SecretName")).collect(),
         configs: container("/Configs").map(|config| text(config, "/ConfigName")).collect(),
         environment: container("/Env").filter_map(variable).collect(),
+        references: secrets.chain(configs).collect(),
     }
+}
+
+/// Reads a reference to a secret or a config; `key` begins the names of its members.
+fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
+    // The defaults are those of `docker service update`.
+    let option = |name: &str, value: String, default: &str| {
+        if value.is_empty() || value == default { String::new() } else { format!(",{name}={value}") }
+    };
+    let mode = number(entry, "/File/Mode").map(|mode| format!("{mode:04o}")).unwrap_or_default();
+    let options = [
+        option("target", text(entry, "/File/Name"), ""),
+        option("uid", text(entry, "/File/UID"), "0"),
+        option("gid", text(entry, "/File/GID"), "0"),
+        option("mode", mode, "0444"),
+    ];
+    let (id, name) = (text(entry, &format!("/{key}ID")), text(entry, &format!("/{key}Name")));
+    SecretReference { kind, id, name, options: options.concat() }
 }
 
 fn port(port: &Value) -> String {
