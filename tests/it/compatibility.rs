@@ -128,6 +128,21 @@ impl StoredSwarm {
         panic!("the services do not run their stored specs: {}", swarm.run("status").await.out);
     }
 
+    /// Keeps the crash loop on the node whose drain is planned: its tasks change nodes, and `was_failing` needs one there.
+    async fn hold_crash_loop(&self) {
+        let mut service = self.ask(Method::GET, "/services/crashing", "").await;
+        service["Spec"]["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==wrk-1"]});
+        let target = format!("/services/crashing/update?version={}", service["Version"]["Index"]);
+        self.ask(Method::POST, &target, &service["Spec"].to_string()).await;
+        for _ in 0..60 {
+            sleep(Duration::from_secs(10)).await;
+            if self.run("node drain wrk-1 --dry-run --json").await.out.contains("was_failing") {
+                return;
+            }
+        }
+        panic!("the forecast has no failing task: {}", self.run("node drain wrk-1 --dry-run").await.out);
+    }
+
     /// Makes an Engine API request that must succeed.
     async fn ask(&self, method: Method, target: &str, body: &str) -> Value {
         let (path, query) = target.split_once('?').unwrap_or((target, ""));
@@ -252,6 +267,9 @@ fn every_setting_action_role_and_rule_is_taken() {
 async fn every_field_is_printed_and_what_was_stored_opens_whole() {
     let swarm = StoredSwarm::restore().await;
     for (name, code, line) in READING {
+        if name == "drain" {
+            swarm.hold_crash_loop().await;
+        }
         swarm.check_output(name, code, line).await;
     }
     let printed = async |line: &str| swarm.run(&format!("{line} --json")).await.exit(0).json();
