@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::session::Session;
 use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
+use pinnace_core::node_report::node_report_queries;
 use pinnace_core::registry::Facts;
 use pinnace_core::swarm::Node;
 use pinnace_core::world::{Observation, World};
@@ -37,7 +38,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<String, Vec<
     let mut found = BTreeMap::new();
     for (at, id) in idle.into_iter().enumerate() {
         if at < NODES {
-            read_tasks(session, world, &id).await;
+            read_stored_tasks(session, world, &id).await;
         }
         let conditions = world.nodes.get(&id).map(|node: &Node| node_conditions(world, node)).unwrap_or_default();
         found.insert(id, conditions);
@@ -45,8 +46,15 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<String, Vec<
     found
 }
 
-/// Reads all stored tasks of a node into the world, which keeps those of one node at a time.
+/// Reads the tasks of a node, and what else its report needs to say what became of them.
 pub async fn read_tasks(session: &Session, world: &mut World, id: &str) {
+    read_stored_tasks(session, world, id).await;
+    // What cannot be read is unknown, and no reason to fail.
+    let _ = session.cluster.learn(&node_report_queries(world, id), world, &mut Facts::default()).await;
+}
+
+/// Reads all stored tasks of a node into the world, which keeps those of one node at a time.
+async fn read_stored_tasks(session: &Session, world: &mut World, id: &str) {
     if let Ok(tasks) = session.cluster.docker.tasks(TaskFilter::On(id)).await {
         let now = session.cluster.docker.clock().now();
         world.apply(Observation::OnNode { node: id.to_owned(), tasks }, now);

@@ -62,7 +62,7 @@ async fn times_that_nobody_watched_are_gaps() {
     desk.idle(20).await;
     desk.press("v");
     let text = desk.text();
-    assert_eq!(text.matches("no console ran").count(), 2, "{text}");
+    assert_eq!(text.matches("no console ran on this machine").count(), 2, "{text}");
     assert!(gaps().await[1]["until"].as_str() < Some(&operator.given.cluster.docker.clock().now().to_string()));
 }
 

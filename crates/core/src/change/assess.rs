@@ -5,6 +5,7 @@
 //! running on nodes that do not respond.
 
 mod engine_faults;
+mod one_shot;
 mod scaling;
 #[cfg(test)]
 mod scaling_tests;
@@ -17,8 +18,9 @@ use std::time::Duration;
 use super::conflict_descriptions::overtaken;
 use super::unit_observation::{EditedFieldsState, UnitObservation};
 use crate::journal::Direction;
-use crate::swarm::{FailureAction, Node, NodeState, RestartCondition, ServiceMode, Task, TaskState, UpdateState};
+use crate::swarm::{FailureAction, Node, NodeState, ServiceMode, Task, TaskState, UpdateState};
 use crate::swarm::{admits, candidates};
+use crate::time::span;
 
 /// The time that the engine may take, under load too, to report an update state after an update.
 const SILENT: Duration = Duration::from_secs(3);
@@ -43,8 +45,8 @@ pub enum UnitVerdict {
         /// The cause, for display.
         why: String,
     },
-    /// The engine paused the update because an engine ended a task by itself, which says nothing about the target: the
-    /// update can go on.
+    /// The engine paused the update because an engine ended a task by itself, or a one-shot completed. Neither speaks
+    /// against the target: the update can go on.
     PausedWithoutFault {
         /// The cause, for display.
         why: String,
@@ -80,7 +82,7 @@ pub fn assess(look: &UnitObservation<'_>) -> UnitVerdict {
         }
         _ if state == Some(&UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
         EditedFieldsState::Origin if rolls => {
-            let ended = look.failure().or_else(|| look.interrupted().next());
+            let ended = look.failure().or_else(|| look.interrupted().chain(look.completed()).next());
             let cause = ended.map_or_else(|| look.message(), |task| look.describe(task));
             UnitVerdict::RolledBackByEngine { why: format!("{cause}; the engine rolled it back") }
         }
@@ -110,9 +112,11 @@ fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
     }
     match state {
         Some(UpdateState::Paused | UpdateState::RollbackPaused) if !look.has_run_to_its_end() => {
-            match look.interrupted().find(|task| look.message().contains(&task.id)) {
-                Some(task) => paused_without_fault(look, task),
-                None => UnitVerdict::Failed { why: look.message() },
+            let is_named = |task: &&Task| look.message().contains(&task.id);
+            match (look.interrupted().find(is_named), look.completed().find(is_named)) {
+                (Some(task), _) => paused_without_fault(look, &look.describe(task)),
+                (None, Some(task)) => one_shot::paused_by_its_end(look, task),
+                (None, None) => UnitVerdict::Failed { why: look.message() },
             }
         }
         Some(UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
@@ -123,21 +127,17 @@ fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
     }
 }
 
-/// Judges an update that the engine paused because a node's engine ended `task` by itself. The engine ignores a write of the
+/// Judges an update that the engine paused for a reason, `why`, that is no fault of the target. The engine ignores a write of the
 /// same spec until the tasks it has made run and their monitor period is over (seen on 28.5).
-fn paused_without_fault(look: &UnitObservation<'_>, task: &Task) -> UnitVerdict {
-    let why = look.describe(task);
+fn paused_without_fault(look: &UnitObservation<'_>, why: &str) -> UnitVerdict {
     let starts = |task: &Task| {
         look.is_fresh(task) && task.desired <= TaskState::Running && !matches!(task.state, TaskState::Running)
     };
     let policy = &look.service.policy;
     if look.tasks.iter().any(starts) || look.steady < policy.monitor + policy.delay + LATE {
-        return waiting(
-            &format!("{why}; the engine paused the rollout, which continues once the new task runs"),
-            false,
-        );
+        return waiting(&format!("{why}; the engine paused the rollout, and pinnace will continue it"), false);
     }
-    UnitVerdict::PausedWithoutFault { why }
+    UnitVerdict::PausedWithoutFault { why: why.to_owned() }
 }
 
 fn waiting(waits: &str, stuck: bool) -> UnitVerdict {
@@ -171,7 +171,14 @@ fn arrived(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
     }
     let policy = &look.service.policy;
     if state == Some(&UpdateState::Updating) && look.steady < policy.monitor + policy.delay + LATE {
-        return waiting("all tasks run; the engine's monitor period is not over yet", false);
+        if policy.delay.is_zero() {
+            return waiting("all tasks run; the engine's monitor period is not over yet", false);
+        }
+        let delay = span(policy.delay);
+        return waiting(
+            &format!("all tasks run; the engine's update delay ({delay}) and monitor period are not over yet"),
+            false,
+        );
     }
     UnitVerdict::Converged
 }
@@ -180,11 +187,9 @@ impl UnitObservation<'_> {
     /// Returns the ids of the tasks that count: one per slot, of the target, running on a node that
     /// responds. If the service's tasks may end, completed new tasks count as well.
     pub fn up(&self) -> Vec<&str> {
-        let ends = self.ends();
         let counts = |task: &&Task| {
             let runs = task.state == TaskState::Running && task.desired <= TaskState::Complete && self.is_heard(task);
-            let ended = ends && task.state == TaskState::Complete && self.is_new(task);
-            self.is_fresh(task) && (runs || ended)
+            self.is_fresh(task) && (runs || self.has_completed(task))
         };
         let mut slots = BTreeMap::new();
         for task in self.tasks.iter().filter(counts) {
@@ -192,6 +197,27 @@ impl UnitObservation<'_> {
             slots.entry(slot).or_insert(task.id.as_str());
         }
         slots.into_values().collect()
+    }
+
+    /// Returns the time for which the service's update policy may keep the rollout where it is now. A wait is not stuck
+    /// before that is over.
+    pub fn policy_wait(&self) -> Duration {
+        let policy = &self.service.policy;
+        match self.service.update.as_ref().map(|update| &update.state) {
+            _ if self.scaling.is_some() => Duration::ZERO,
+            // Its batches are not told apart.
+            Some(UpdateState::RollbackStarted) => {
+                let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
+                policy.delay.saturating_mul(slots)
+            }
+            // The engine looks at a failure in the last batch only after the delay.
+            Some(UpdateState::Updating) if self.failure().is_some() => policy.delay,
+            _ if self.has_task_coming() => Duration::ZERO,
+            Some(UpdateState::Updating | UpdateState::Paused | UpdateState::RollbackPaused) => {
+                policy.delay.saturating_add(policy.monitor)
+            }
+            _ => Duration::ZERO,
+        }
     }
 
     /// Returns the oldest new task that failed: later failures have the same cause, or follow from it.
@@ -218,6 +244,7 @@ impl UnitObservation<'_> {
             return fault;
         }
         let text = match (&task.state, task.error.as_str()) {
+            (TaskState::Complete, _) if self.ends() => &self.describe_completion(),
             (TaskState::Complete, _) => "it exited with code 0, but should keep running",
             (_, "") => task.message.as_str(),
             (_, error) => error,
@@ -264,14 +291,10 @@ impl UnitObservation<'_> {
         task.image == self.target && number(&task.places.force.value) == number(&self.service.places.force.value)
     }
 
-    /// Returns whether the service's tasks may end: true for jobs, and for a restart condition
-    /// other than `any`.
-    fn ends(&self) -> bool {
-        self.service.mode.is_job() || self.service.restart != RestartCondition::Any
-    }
-
-    fn has_run_to_its_end(&self) -> bool {
-        self.ends() && self.wanted().is_ok_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
+    /// Returns whether a task of the target is on its way to running.
+    fn has_task_coming(&self) -> bool {
+        let is_coming = |task: &Task| task.desired <= TaskState::Running && task.state < TaskState::Running;
+        self.tasks.iter().any(|task| self.is_fresh(task) && is_coming(task))
     }
 
     /// Returns a task that should keep running but is not of the target.
@@ -309,7 +332,14 @@ impl UnitObservation<'_> {
             .filter(awaited)
             .filter(|task| task.state != TaskState::Running || silent(task))
             .max_by_key(|task| (task.desired == TaskState::Running, !task.error.is_empty(), task.created));
-        let Some(task) = next else { return waiting(&head, false) };
+        let Some(task) = next else {
+            let delay = self.service.policy.delay;
+            let is_updating = self.service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating);
+            if is_updating && up > 0 && !delay.is_zero() {
+                return waiting(&format!("{head}; the next follows after the update delay ({})", span(delay)), false);
+            }
+            return waiting(&head, false);
+        };
         let host = self.host(task);
         if silent(&task) {
             let state = self.node(task).map_or("gone", |node| node.state.as_str());

@@ -1,8 +1,8 @@
 //! Findings about services in which an image failed before, or fails now.
 
-use super::image_check_input::{FindingWithoutSubject, ImageCheckInput};
+use super::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{evidence, failed_here};
+use crate::history::{evidence, failed_here, was_rolled_back};
 use crate::image::same;
 use crate::name_list::join_names;
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, Task, has_crashed, member_of};
@@ -11,15 +11,24 @@ use crate::world::World;
 /// The most services that a message names.
 const NAMES: usize = 3;
 
-/// Warns about the services in which the image failed before.
+/// Warns about the services in which the image failed before. Unless the plan is a rollback, also about those in which it
+/// was rolled back: whoever did that saw a fault that no task shows.
 pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     case.each(|service| {
-        has_failed(case, &texts, service).then(|| {
-            let message = format!("{} failed here before", case.image.short(false));
-            let hint = "find the reason first: press `h` for the history, `l` for the logs";
-            FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint)
-        })
+        let is_rolled_back = || {
+            case.by != ImageCheckReason::Back
+                && !texts.iter().any(|text| same(text, service.image()))
+                && texts.iter().any(|text| was_rolled_back(case.world, case.group, service, text))
+        };
+        let what = if has_failed(case, &texts, service) {
+            "failed here before"
+        } else {
+            is_rolled_back().then_some("was rolled back here")?
+        };
+        let message = format!("{} {what}", case.image.short(false));
+        let hint = "find the reason first: press `h` for the history, `l` for the logs";
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint))
     })
 }
 

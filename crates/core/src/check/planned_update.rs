@@ -1,6 +1,8 @@
 //! Checks of the circumstances of a change: nodes, a rollout in progress, update policy, and the tool that
 //! owns the service.
 
+pub mod one_shot;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::image_check_input::{FindingWithoutSubject, subject};
@@ -12,7 +14,7 @@ use crate::sanitize::quoted;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{Availability, COMPONENT, GroupKey, GroupKind, NodeState, STACK_IMAGE};
 use crate::swarm::{EditableFields, NodeLoads, candidates, impossible};
-use crate::swarm::{FailureAction, Node, RestartCondition, Service, ServiceMode, TaskState, UpdateState};
+use crate::swarm::{FailureAction, Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
 use crate::world::World;
 
 /// The most nodes that a finding names.
@@ -40,12 +42,14 @@ pub(crate) fn check(
     loads: &NodeLoads<'_>,
 ) -> Vec<Finding> {
     let PlannedUpdate { service, target, order, back, restarts } = *update;
+    let tasks = world.tasks(&service.id);
     let said = [
         unplaceable(service, &world.nodes),
         nodes(service, &world.candidates(service)),
         room::check(service, target, order, world, loads),
-        rollout(service),
-        again(service),
+        rollout(service, tasks),
+        again(service, tasks),
+        if restarts { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
         policy(service),
         if restarts { local_data(service, world) } else { None },
@@ -162,8 +166,9 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DataStays, message, hint))
 }
 
-fn rollout(service: &Service) -> Option<FindingWithoutSubject> {
+fn rollout(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     let (what, then, hint) = match service.update.as_ref()?.state {
+        _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
         UpdateState::Updating | UpdateState::RollbackStarted => (
             "is running",
             "continues",
@@ -180,16 +185,15 @@ fn rollout(service: &Service) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Warning, Code::RolloutActive, message, hint))
 }
 
-fn again(service: &Service) -> Option<FindingWithoutSubject> {
-    let job = service.mode.is_job();
-    let one_shot = service.restart == RestartCondition::None && !job;
-    if !job && !one_shot {
-        return None;
-    }
-    let message = if job {
+fn again(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
+    let message = if service.mode.is_job() {
         "it is a job: the change runs it again from the start"
-    } else {
+    } else if service.restart == RestartCondition::None {
         "it never restarts: the change runs it again"
+    } else if one_shot::has_finished(service, tasks) {
+        "it has run to its end: the change runs it again"
+    } else {
+        return None;
     };
     Some(FindingWithoutSubject::new(
         Severity::Warning,
@@ -236,10 +240,11 @@ fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option
     let (owner, hint) = match group.kind {
         GroupKind::Database => (
             "the pgEdge control plane replaces this image the next time it updates the database",
-            "set `orchestrator_opts.swarm.image` in the database's spec to keep the change",
+            "set `orchestrator_opts.swarm.image` in the database's full spec (control plane 0.10 or later) to keep the change",
         ),
         GroupKind::Stack => (
-            "the next `docker stack deploy` replaces this image with the one in the stack file",
+            "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with \
+             `--resolve-image changed` or `never` and the file's image is unchanged",
             "set `image:` in the stack file to keep the change",
         ),
         GroupKind::Service | GroupKind::Nodes => return None,

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::image_check_input::{FindingWithoutSubject, subject};
+use super::planned_update::one_shot;
 use super::room::{listed, remedy};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::short;
@@ -37,7 +38,7 @@ pub(crate) struct PlannedReplicas<'a> {
 pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World, now: Time) -> Vec<Finding> {
     let PlannedReplicas { service, from, to } = planned;
     let said = [
-        rollout(service, world.tasks(&service.id), now),
+        rollout(service, world.tasks(&service.id), to, now),
         databases(service, to),
         shared_storage(service, from, to),
         control_plane(service, from, to),
@@ -53,8 +54,13 @@ pub(crate) fn finding(said: FindingWithoutSubject, service: &Service, world: &Wo
 }
 
 /// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces
-/// more tasks with its image. `tasks` is the service's task history.
-pub fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWithoutSubject> {
+/// more tasks with its image. `tasks` is the service's task history, `to` the new number of replicas.
+pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<FindingWithoutSubject> {
+    // However its last run went, stopping a one-shot that has no task left neither starts nor ends one.
+    let stops_nothing = to == 0 && one_shot::may_end(service) && tasks.iter().all(|task| task.state.is_over());
+    if one_shot::is_paused_by_its_end(service, tasks) || (stops_nothing && service.is_rollout_paused()) {
+        return None;
+    }
     let name = clean(&service.name);
     let (what, hint) = match service.update.as_ref()?.state {
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
@@ -72,8 +78,8 @@ pub fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWi
         ),
         _ => return None,
     };
-    let message =
-        format!("{what}: the engine would start more tasks with the image `{}`", clean(&short(service.image())));
+    let tasks = if to == 0 { "after a stop, every task would start" } else { "the engine would start more tasks" };
+    let message = format!("{what}: {tasks} with the image `{}`", clean(&short(service.image())));
     Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
 }
 

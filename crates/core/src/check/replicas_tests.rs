@@ -74,15 +74,15 @@ fn a_rollout_is_in_the_way_until_it_is_over() {
         ("completed", false),
     ] {
         let service = rolls(state);
-        let found = rollout(&service, &[], sample::NOW);
+        let found = rollout(&service, &[], 2, sample::NOW);
         assert_eq!(found.is_some(), blocks, "{state}");
         assert!(found.is_none_or(|found| found.severity == Severity::Error && !found.hint.is_empty()));
     }
     // If the leader is lost during a rollout, the engine never reports its end.
     let service = rolls("updating");
     let ran = |seconds| [sample::task("t", &service, "a", TaskState::Running, seconds)];
-    assert!(rollout(&service, &ran(5), sample::NOW).is_some());
-    assert_eq!(rollout(&service, &ran(60), sample::NOW), None);
+    assert!(rollout(&service, &ran(5), 2, sample::NOW).is_some());
+    assert_eq!(rollout(&service, &ran(60), 2, sample::NOW), None);
 }
 
 #[test]

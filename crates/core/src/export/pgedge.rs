@@ -3,7 +3,7 @@
 //! `orchestrator_opts` of a db node replace those of the database as a whole object. So an image that all db
 //! nodes share is set at the database, and a db node has its own options only if its image differs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
@@ -114,8 +114,34 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         && spec.nodes.is_empty()
         && spec.services.is_empty()
         && spec.postgres_version.is_none();
+    notes.extend(how_to_apply(source));
     let text = if empty { String::new() } else { serde_json::to_string_pretty(&spec).unwrap_or_default() };
     (text, holds, notes)
+}
+
+/// Returns the steps by which the part gets into the database's spec without harm. The API has no partial update, and deletes
+/// what a request leaves out.
+fn how_to_apply(source: &FixInput<'_>) -> Vec<String> {
+    let path = format!("/v1/databases/{}", clean(&source.group.name));
+    let services = || source.world.members(source.group);
+    let nodes: BTreeSet<String> = services().filter(|service| is_postgres(service)).map(member_of).collect();
+    let nodes = clean(&Vec::from_iter(nodes).join(", "));
+    let mut steps = vec![
+        "do not post this part alone: the API replaces the whole spec, and deletes each db node and service that is left out"
+            .to_owned(),
+        "it needs control plane 0.10.0-rc.1 or later (`GET /v1/version`): 0.9.0 accepts the image and ignores it".to_owned(),
+        format!(
+            "get the current `spec` (`GET {path}`), merge these fields into it, matching nodes by `name` and services by \
+             `service_id`, and post all of it (`POST {path}`), with every db node (seen here: {nodes}) and its `tenant_id`, if any"
+        ),
+    ];
+    if services().any(|service| !is_postgres(service)) {
+        steps.push(
+            "the spec that you get lacks the secrets in its services' `config`: add them again before you post"
+                .to_owned(),
+        );
+    }
+    steps
 }
 
 /// Returns the db nodes whose instances all get the same image; adds a note for each other one.
@@ -166,7 +192,7 @@ fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Optio
     }
     let first = named().next()?.image;
     let postgres = source.world.members(source.group).filter(|service| is_postgres(service));
-    let names: std::collections::BTreeSet<String> = postgres.map(member_of).collect();
+    let names: BTreeSet<String> = postgres.map(member_of).collect();
     (names.len() == members.len() && members.iter().all(|member| !member.by_manifest && member.image == first))
         .then_some(first)
 }

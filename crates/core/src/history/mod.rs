@@ -36,6 +36,6 @@ pub use pullable::Pullable;
 pub use run_result::ImageRunOutcome;
 pub(crate) use service_steps::redone;
 pub use service_steps::{CandidateSource, RollbackTarget, ServiceChangeEntry, steps};
-pub(crate) use target::journal_way;
 pub use target::{TargetSearch, undoes_rollback, way_back};
+pub(crate) use target::{journal_way, was_rolled_back};
 pub use timeline::{ANOTHER_CLIENT, TimelineEntry, incident_timeline, since, timeline};

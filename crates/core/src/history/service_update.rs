@@ -174,9 +174,22 @@ impl<'a> ServiceUpdate<'a> {
             let Some(record) = &entry.record else { return self.ended(entry).is_some() || !history.is_gone(entry) };
             let is_of = |(_, unit): &(usize, &Unit)| unit.service_id == self.service_id && unit.edits_image();
             let mut units = record.plan.active().filter(is_of);
-            units.any(|(at, unit)| same(&unit.to.image, to) || (may_go_back(entry, at) && same(&unit.from.image, to)))
+            units.any(|(at, unit)| {
+                let is_forward = same(&unit.to.image, to) && self.may_be_forward(entry, at, unit);
+                is_forward || (may_go_back(entry, at) && same(&unit.from.image, to))
+            })
         };
         history.newest_first().any(|entry| self.may_be_of(entry, early) && may_explain(entry))
+    }
+
+    /// Returns whether an update to a unit's image may be the unit's own. After a change was superseded, another client may
+    /// bring the same image: to a service that the change never reached, or from an image that it never knew.
+    fn may_be_forward(&self, entry: &ChangeEntry, at: usize, unit: &Unit) -> bool {
+        match (entry.unit_state(at), self.edit) {
+            (UnitState::Untouched, _) => !entry.slot.labels.state.is_terminal(),
+            (UnitState::Superseded, UpdateEdit::Image { from, .. }) => same(&unit.from.image, from),
+            _ => true,
+        }
     }
 
     /// Returns the end of a change that is over, if the time of the update is known to compare it with.
@@ -263,9 +276,14 @@ fn edits_path(unit: &Unit, path: &str) -> bool {
     unit.edits.iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
 }
 
-/// Returns whether a change may have restored what a unit had edited. One that is done has not: another client did.
+/// Returns whether a change may have restored what a unit had edited. One that is done, superseded or was never begun has
+/// not: another client did.
 fn may_go_back(entry: &ChangeEntry, unit: usize) -> bool {
-    !entry.slot.labels.state.is_terminal() || entry.unit_state(unit) != UnitState::Done
+    match entry.unit_state(unit) {
+        UnitState::Superseded => false,
+        UnitState::Done | UnitState::Untouched => !entry.slot.labels.state.is_terminal(),
+        _ => true,
+    }
 }
 
 /// Returns whether a unit edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.

@@ -12,7 +12,7 @@ use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, RollbackTarget, undone, unit_of};
 use crate::history::{ImageEvidence, evidence};
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
-use crate::journal::{ChangeEntry, UnitState, short_id};
+use crate::journal::{ChangeEntry, ChangeState, UnitState, short_id};
 use crate::plan::PlanKind;
 use crate::registry::{FactQuery, Facts};
 use crate::swarm::GroupKey;
@@ -235,6 +235,22 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
     }
     let previous = service.previous.as_ref().filter(|_| service.rollback().is_some());
     previous.is_some_and(|previous| same(&previous.image, image))
+}
+
+/// Returns whether somebody took an image out of a service by a rollback, and no change has brought it back since.
+pub(crate) fn was_rolled_back(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
+    let verdict = |entry: &ChangeEntry| {
+        let (unit, state) = unit_of(world, group, entry, service).ok()??;
+        let is_rollback = entry.record.as_ref()?.plan.kind == PlanKind::Rollback && !unit.undoes_rollback;
+        let is_ordered_back = entry.slot.labels.state == ChangeState::RolledBackByUser;
+        match (same(&unit.from.image, image), same(&unit.to.image, image), state) {
+            (true, false, UnitState::Done) => Some(is_rollback),
+            (false, true, UnitState::Done) => Some(false),
+            (false, true, UnitState::RolledBack) if is_ordered_back => Some(true),
+            _ => None,
+        }
+    };
+    undoes_rollback(world, group, service, image) || world.history(group).newest_first().find_map(verdict) == Some(true)
 }
 
 #[cfg(test)]

@@ -243,7 +243,7 @@ impl<'a> TimelineEntry<'a> {
                     _ => "found active again".to_owned(),
                 },
             }),
-            Self::Gap(_) => "no console ran: only each service's last edit is known".to_owned(),
+            Self::Gap(_) => "no console ran on this machine: only last edits are known".to_owned(),
         }
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{Availability, Node, NodeState, Service, ServiceMode, Task, TaskState};
@@ -69,7 +70,29 @@ fn left<'a>(world: &World, node: &Node, tasks: &'a [Task], since: Option<Time>) 
     let from = since.or_else(|| last.map(|last| Time(last.0 - i64::try_from(TOGETHER.as_millis()).unwrap_or(0))));
     let is_of_drain = |task: &Task| task.since.zip(from).is_some_and(|(ended, from)| ended >= from);
     let left = |task: &&Task| is_cut_off(task) || (was_stopped(task) && is_of_drain(task));
-    newest.into_values().filter(left).collect()
+    let at = since.or(node.written);
+    newest.into_values().filter(left).filter(|task| !was_updated(world, task, at)).collect()
+}
+
+/// Returns whether an update replaced a task before its node was left, which was at `left` or earlier: the next task in its
+/// slot is older than that, and has another template.
+fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
+    let history = world.tasks(&task.service);
+    // Only the service's history has the rest of the template.
+    let task = history.iter().find(|known| known.id == task.id).unwrap_or(task);
+    let later = history.iter().filter(|other| other.slot == task.slot && other.created > task.created);
+    later.min_by_key(|other| other.created).is_some_and(|next| {
+        let differs = next.image != task.image
+            || next.places.force_count() != task.places.force_count()
+            || next.rest.as_ref().zip(task.rest.as_ref()).is_some_and(|(next, own)| next != own);
+        differs && left.is_none_or(|left| next.created < Some(left))
+    })
+}
+
+/// Returns the queries for the task histories that tell which tasks left a node, and which ones an update replaced.
+pub(super) fn queries(world: &World, node: &Node, tasks: &[Task]) -> BTreeSet<FactQuery> {
+    let services = left(world, node, tasks, None).into_iter().map(|task| task.service.as_str());
+    services.filter(|id| !world.knows_history(id)).map(|id| FactQuery::Tasks(id.to_owned())).collect()
 }
 
 /// Returns those services of moved tasks that should have several tasks, and now run on one node alone, with its host name.

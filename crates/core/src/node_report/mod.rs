@@ -102,6 +102,9 @@ pub fn node_report_queries(world: &World, id: &str) -> BTreeSet<FactQuery> {
     if world.nodes.get(id).is_some_and(|node| node.state == NodeState::Ready) {
         queries.extend(drain_queries(world, &[id.to_owned()].into()));
     }
+    if let Some((node, tasks)) = world.nodes.get(id).zip(world.tasks_on_node(id, Time(i64::MIN))) {
+        queries.extend(departure::queries(world, node, tasks));
+    }
     queries
 }
 

@@ -135,6 +135,23 @@ fn where_the_tasks_of_a_node_went() {
 }
 
 #[test]
+fn a_task_that_an_update_replaced_did_not_move() {
+    let web = service("web", |_| ());
+    let old =
+        Task { slot: Some(1), desired: TaskState::Shutdown, ..sample::task("old", &web, "a", TaskState::Shutdown, 55) };
+    // The successor is a minute old. One with another image that is younger than the drain came from a paused rollout.
+    for (image, drained_ago, has_moved) in [("r/a:0", 30, false), ("r/a:0", 90, true), ("r/a:1", 30, true)] {
+        let mut world = world(&[(web.clone(), &["b"])], |nodes| {
+            (nodes[0].availability, nodes[0].written) =
+                (Availability::Drain, Some(Time(sample::NOW.0 - drained_ago * 1000)));
+        });
+        let tasks = vec![Task { image: image.into(), created: Some(Time(0)), ..old.clone() }];
+        world.apply(Observation::OnNode { node: "a-id".into(), tasks }, sample::NOW);
+        assert_eq!(!report(&world).moved.is_empty(), has_moved, "{image} {drained_ago}");
+    }
+}
+
+#[test]
 fn a_service_that_the_engine_has_no_tasks_of_is_still_missing_after_a_drain() {
     let web = service("web", |one| one.mode = ServiceMode::Replicated(1));
     let mut world = world(&[(web.clone(), &["a"])], |_| ());

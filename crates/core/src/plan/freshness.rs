@@ -2,14 +2,14 @@
 
 use crate::finding::Severity;
 use crate::image::{digest_of, short};
-use crate::plan::{Plan, TaskFate, TaskForecast, Unit, UnitAction};
+use crate::plan::{Plan, PlanKind, TaskFate, TaskForecast, Unit, UnitAction, identity};
 use crate::sanitize::clean;
 use crate::world::World;
 
 /// Describes in one clause what differs between a plan and the same plan made again; `None` if they are
 /// equal.
 pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
-    if old.id == new.id {
+    if old.id == new.id || id_as_update(old).is_some_and(|id| id == new.id) {
         return old.units.iter().zip(&new.units).find_map(|(unit, now)| also_stopped(unit, now));
     }
     if old.parent != new.parent {
@@ -36,6 +36,18 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     }
     let same = old.pins_before == new.pins_before;
     Some(if same { "the plan changed".to_owned() } else { "the pins in force changed".to_owned() })
+}
+
+/// Returns the id that a saved edit of pins or redeploy has if its units are called updates; `None` if they all are. Such a
+/// file can call a unit a rollback because its image ran before, and does the same.
+fn id_as_update(plan: &Plan) -> Option<String> {
+    let is_misnamed = |unit: &Unit| unit.action == UnitAction::Rollback;
+    if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.units.iter().any(is_misnamed) {
+        return None;
+    }
+    let mut plan = plan.clone();
+    plan.units.iter_mut().filter(|unit| is_misnamed(unit)).for_each(|unit| unit.action = UnitAction::Update);
+    Some(identity(&plan))
 }
 
 /// Names a service that a drain would stop now and that the plan does not name. Its tasks may only move, which is no part of the

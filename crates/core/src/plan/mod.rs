@@ -34,6 +34,7 @@ mod unit_checks;
 mod unit_order;
 mod unit_planning;
 mod untrusted_rollback;
+mod update_delay;
 mod value_edit;
 
 pub use concurrent_changes::{Interference, may_touch};

@@ -24,10 +24,11 @@ pub type UnknownKeys = Map<String, Value>;
 pub enum UnitAction {
     /// No change; the service stays as it is.
     None,
-    /// A rollback to an image that ran in the service before.
+    /// A rollback to what the service had before. Stored edits of pins and redeploys can have it too, for an image that ran
+    /// before: they are updates.
     #[serde(rename = "back")]
     Rollback,
-    /// An update to an image that did not run in the service before.
+    /// Any other edit: another image, a restart, a number of replicas, a node's setting.
     #[serde(rename = "new")]
     Update,
     /// A change that an error prevents.

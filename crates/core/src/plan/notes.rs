@@ -4,6 +4,7 @@
 use super::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use super::planner::Planner;
 use super::unit_planning::matches_target;
+use crate::check::planned_update::one_shot;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
 use crate::plan::{CredentialOrigin, PlanKind, Unit};
@@ -25,7 +26,9 @@ impl Planner<'_> {
         let starts_first = keeps_start_first || self.switches_to_start_first(service);
         let mut notes = vec![self.tasks_note(service, target), self.away_note(service, target, starts_first)];
         let effect = super::unit_planning::effect(service, target, self.world.tasks(&service.id));
-        notes.extend(policy_note(service, effect.restarts));
+        let end =
+            one_shot::forecast(service, self.world.tasks(&service.id), effect.restarts).filter(|_| effect.restarts > 0);
+        notes.extend(end.or_else(|| policy_note(service, effect.restarts)));
         notes.extend(self.order_note(service, starts_first));
         notes.extend(self.credentials_note(&target.image, service, credentials));
         notes.push(self.undo_note(service));

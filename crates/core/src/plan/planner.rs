@@ -228,7 +228,6 @@ impl<'a> Planner<'a> {
             let floating = after.rules_for(self.group, service).floating.unwrap_or(false);
             self.wish(service, &effective, floating);
         }
-        self.unify_actions();
         if !touched.is_empty() {
             self.wants.extend(check::queries(self.group, &after, self.world, self.facts));
         }
@@ -241,15 +240,6 @@ impl<'a> Planner<'a> {
         });
         self.findings.extend(relevant.map(|placed| placed.finding));
         self.findings.extend(pins::edit_findings(self.group, &before, &after, set, self.world));
-    }
-
-    /// Calls the units of edited pins updates, unless each returns to an image that its service ran before: an upgrade is no
-    /// rollback for the one service that had the new image for a while.
-    fn unify_actions(&mut self) {
-        if self.units.iter().any(|unit| unit.action == UnitAction::Update) {
-            let earlier = self.units.iter_mut().filter(|unit| unit.action == UnitAction::Rollback);
-            earlier.for_each(|unit| unit.action = UnitAction::Update);
-        }
     }
 
     /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
@@ -273,6 +263,7 @@ impl<'a> Planner<'a> {
         self.override_guesses();
         self.block();
         self.note_kept();
+        self.note_delays();
         self.note_members();
         if self.wants.is_empty()
             && self.units.iter().all(|unit| unit.action == UnitAction::None)

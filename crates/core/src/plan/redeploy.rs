@@ -70,11 +70,8 @@ impl Planner<'_> {
         let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image: &named, by };
         self.findings.extend(check::about_image(&case));
         let ran = same || ran_here(self.world, self.group, service, &target.image);
-        let action = match (check::blocks(&named, self.facts.image(&named.text), ran), ran) {
-            (true, _) => UnitAction::Blocked,
-            (false, true) => UnitAction::Rollback,
-            (false, false) => UnitAction::Update,
-        };
+        let is_blocked = check::blocks(&named, self.facts.image(&named.text), ran);
+        let action = if is_blocked { UnitAction::Blocked } else { UnitAction::Update };
         self.push(service, &target, action, vec![reason.to_owned()]);
         self.pin_along(service, &target.image);
     }

@@ -66,7 +66,8 @@ impl Planner<'_> {
         let platforms = known.and_then(|fact| fact.platforms.as_deref());
         let target = self.keep_tasks(service, with_image(&service.places, &target_text, platforms));
         let ran = ran_here(self.world, self.group, service, &target_text);
-        let action = match (check::blocks(&image, fact, ran), ran) {
+        // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
+        let action = match (check::blocks(&image, fact, ran), ran && self.kind == PlanKind::Rollback) {
             (true, _) => UnitAction::Blocked,
             (false, true) => UnitAction::Rollback,
             (false, false) => UnitAction::Update,

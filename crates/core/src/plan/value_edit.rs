@@ -85,12 +85,14 @@ impl Unit {
 }
 
 impl Plan {
-    /// Returns the label of a unit's action: a unit of a redeploy is not called a rollback or an update.
+    /// Returns the label of a unit's action: a unit of a redeploy is not called an update, and only a rollback has units
+    /// that are called so.
     pub fn action_label(&self, unit: &Unit) -> &'static str {
         match (self.kind, unit.action) {
             _ if unit.object == UnitObject::Node => unit.action_label(),
             _ if let Some(label) = unit.scale_label() => label,
             (PlanKind::Redeploy, UnitAction::Rollback | UnitAction::Update) => "redeploy",
+            (PlanKind::Pin, UnitAction::Rollback) => UnitAction::Update.label(),
             _ => unit.action_label(),
         }
     }

@@ -9,9 +9,10 @@ use super::start::reached_nodes;
 use super::unit::{edit_by_others, overtaken_hint, removed};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
-use crate::docker::{ObjectRevision, SpecEditState};
+use crate::docker::{ObjectRevision, SpecEditState, TaskFilter};
 use crate::identity;
 use pinnace_core::change::{ChangeEventKind, EditedObject, OperatorCommand, Progress, Question, has_target};
+use pinnace_core::check::planned_update::one_shot;
 use pinnace_core::journal::{
     ChangeSlot, ChangeState, Direction, OperatorCommandEntry, TAKEOVER, UnitState, UpdateIntent, VERSION,
 };
@@ -182,7 +183,7 @@ impl ChangeRun {
                 }
                 break;
             }
-            if let Some(why) = not_to_be_fenced(&revision) {
+            if let Some(why) = self.not_to_be_fenced(&revision).await {
                 return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", unit.service)));
             }
             if tries > TRIES {
@@ -225,15 +226,18 @@ impl ChangeRun {
         };
         self.mark(post.unit, state, None).await
     }
-}
 
-/// Returns the reason why an object must not be fenced; `None` if it may be, as a node always may.
-fn not_to_be_fenced(revision: &ObjectRevision) -> Option<&'static str> {
-    let service = revision.service()?;
-    if service.mode.is_job() {
-        return Some("is a job: an update would run it again");
+    /// Returns the reason why an object must not be fenced; `None` if it may be, as a node always may.
+    async fn not_to_be_fenced(&self, revision: &ObjectRevision) -> Option<&'static str> {
+        let service = revision.service()?;
+        if service.mode.is_job() {
+            return Some("is a job: an update would run it again");
+        }
+        if !service.is_rollout_paused() {
+            return None;
+        }
+        let tasks = self.cluster.docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await;
+        let is_over = tasks.is_ok_and(|tasks| one_shot::is_paused_by_its_end(service, &tasks));
+        (!is_over).then_some("has a paused rollout, and an update would resume it: finish the change instead")
     }
-    let paused = |state: &UpdateState| matches!(state, UpdateState::Paused | UpdateState::RollbackPaused);
-    let rollout = service.update.as_ref().is_some_and(|update| paused(&update.state));
-    rollout.then_some("has a paused rollout, and an update would resume it: finish the change instead")
 }

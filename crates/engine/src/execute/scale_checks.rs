@@ -59,7 +59,7 @@ impl ChangeRun {
             let now = self.cluster.docker.clock().now();
             let is_allowed = self.record.plan.allows(Code::DatabaseReplicas, &unit.service);
             let said = replicas::databases(service, to).filter(|_| !is_allowed);
-            let said = said.or_else(|| replicas::rollout(service, &tasks, now));
+            let said = said.or_else(|| replicas::rollout(service, &tasks, to, now));
             if let Some(FindingWithoutSubject { message, hint, .. }) = said {
                 return Ok(Some((format!("not started: {message}"), hint)));
             }

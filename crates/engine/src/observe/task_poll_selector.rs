@@ -48,6 +48,8 @@ struct TrackedService {
 pub(super) struct TaskPollSelector {
     services: BTreeMap<String, TrackedService>,
     bad_nodes: BTreeSet<String>,
+    /// The services with tasks that are to stop on a node that does not respond: they stop when it comes back.
+    cut_off: BTreeSet<String>,
     /// Set while a node is not ready, or a manager not reachable: no event tells when a manager is reachable again.
     pub(super) has_lost_node: bool,
     /// The nodes that take tasks.
@@ -93,6 +95,7 @@ impl TaskPollSelector {
     pub(super) fn keep_only(&mut self, ids: &BTreeSet<String>) {
         self.known.keep_only(ids);
         self.services.retain(|id, _| ids.contains(id));
+        self.cut_off.retain(|id| ids.contains(id));
     }
 
     /// Records services that are new or have changed; returns those whose task history is needed.
@@ -148,6 +151,11 @@ impl TaskPollSelector {
             self.open_nodes = open_nodes;
         }
         self.has_lost_node = nodes.iter().any(|node| node.state != NodeState::Ready || node.is_lost_manager());
+        if !self.bad_nodes.is_subset(&bad) {
+            for id in std::mem::take(&mut self.cut_off) {
+                self.services.entry(id).and_modify(|noted| noted.is_stopping = true);
+            }
+        }
         let fresh = bad.difference(&self.bad_nodes).cloned().collect();
         self.bad_nodes = bad;
         fresh
@@ -238,6 +246,9 @@ impl TaskPollSelector {
         let responds = |task: &Task| task.node.as_ref().is_some_and(|node| !self.bad_nodes.contains(node));
         let stops = |task: &Task| task.desired == TaskState::Shutdown && task.state == TaskState::Running;
         let is_stopping = tasks.iter().any(|task| stops(task) && responds(task));
+        if tasks.iter().any(|task| stops(task) && !responds(task)) {
+            self.cut_off.insert(service.to_owned());
+        }
         if let Some(noted) = self.services.get_mut(service) {
             noted.is_stopping = is_stopping;
         }

@@ -1,7 +1,7 @@
 use super::*;
 use crate::sample;
 use crate::swarm::Service;
-use crate::swarm::{Availability, UpdateStatus};
+use crate::swarm::{Availability, RestartCondition, UpdateStatus};
 use crate::time::Time;
 use std::collections::BTreeSet;
 

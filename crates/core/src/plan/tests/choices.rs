@@ -143,7 +143,7 @@ fn tasks_start_anew_by_the_same_digest_or_the_tags_new_one() {
     let one = || Scope::Service("pg-n2-c".into());
     let same = planned(&world, &facts, &again(one(), RedeployImage::Same), &PlanOptions::default());
     let unit = &same.units[0];
-    assert_eq!((unit.action, &unit.to.image), (UnitAction::Rollback, &pinned), "the digest stays");
+    assert_eq!((unit.action, &unit.to.image), (UnitAction::Update, &pinned), "the digest stays");
     assert_eq!(unit.edits.len(), 1);
     assert_eq!((unit.edits[0].path.as_str(), &unit.edits[0].after), ("/TaskTemplate/ForceUpdate", &Some(1.into())));
     assert_eq!((unit.effect.restarts, same.changes_pins()), (1, false));
@@ -284,7 +284,7 @@ fn a_rollback_to_an_image_without_proof_is_one_and_warns() {
 }
 
 #[test]
-fn a_pin_is_an_update_unless_it_returns_every_service_to_an_earlier_image() {
+fn a_pin_is_an_update_whatever_ran_before() {
     let mut world = world();
     let mut ran = |name: &str| {
         let mut service = world.services[name].clone();
@@ -294,12 +294,14 @@ fn a_pin_is_an_update_unless_it_returns_every_service_to_an_earlier_image() {
         plan(&pin("image = \"r.io/pg:2\"\n"), &world, &facts(&[("r.io/pg:2", "2"), (OLD, "1")]), sample::NOW).plan
     };
     let units = ["pg-n1-a", "pg-n1-b", "pg-n2-c"];
-    for (name, action) in
-        [("pg-n2-c-id", UnitAction::Update), ("pg-n1-a-id", UnitAction::Update), ("pg-n1-b-id", UnitAction::Rollback)]
-    {
+    for name in ["pg-n2-c-id", "pg-n1-a-id", "pg-n1-b-id"] {
         let plan = ran(name);
         let mut actions = actions(&plan);
         actions.sort_by_key(|(unit, _)| *unit);
-        assert_eq!(actions, units.map(|unit| (unit, action)), "{name}");
+        assert_eq!(actions, units.map(|unit| (unit, UnitAction::Update)), "{name}");
+        let mut saved = plan.clone();
+        saved.units.iter_mut().for_each(|unit| unit.action = UnitAction::Rollback);
+        saved.id = crate::plan::identity(&saved);
+        assert_eq!(crate::plan::moved(&saved, &plan, &World::default()), None, "a file that says `back` does the same");
     }
 }

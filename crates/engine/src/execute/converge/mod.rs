@@ -18,7 +18,7 @@ use pinnace_core::change::{
 use pinnace_core::journal::{Direction, UnitState};
 use pinnace_core::plan::{Unit, UnitObject};
 use pinnace_core::shared_code::SharedSort as _;
-use pinnace_core::swarm::{FailureAction, Task, TaskState, nodes_by_id};
+use pinnace_core::swarm::{FailureAction, Task, TaskState, is_about_image, nodes_by_id};
 
 /// The interval between two reads of a service and its tasks.
 const LOOK: Duration = Duration::from_millis(250);
@@ -107,9 +107,9 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Adds the cause to a failed pull: the engine reports every failed pull as `No such image`.
+    /// Adds the cause to a failed pull: most engines report every one as `No such image`.
     async fn looked_into(&self, watch: &UnitWatch, why: String, hint: String) -> (String, String) {
-        let Some((_, host)) = watch.first.as_ref().filter(|_| why.contains("No such image")) else {
+        let Some((_, host)) = watch.first.as_ref().filter(|_| is_about_image(&why)) else {
             return (why, hint);
         };
         match self.cause(&watch.unit, watch.direction, host).await {
@@ -317,7 +317,7 @@ impl ChangeRun {
     ) -> Option<ConvergeResult> {
         self.moves_on(watch, waits, now);
         let limit = match (stuck, watch.unit.object) {
-            (false, _) => self.options.stuck * BY_ITSELF,
+            (false, _) => (self.options.stuck * BY_ITSELF).saturating_add(watch.policy_wait),
             // The node does what it should; an operator who waits to stop it is told early that only a successor fails.
             (true, UnitObject::Node) if self.options.mode.asks => self.options.stuck / EARLY,
             (true, _) => self.options.stuck,

@@ -29,11 +29,14 @@ pub(super) struct UnitWatch {
     pub arrived: Option<(Duration, Vec<String>)>,
     /// The reason for the present wait, and its start; empty if the unit waits for nothing.
     pub waits: (String, Duration),
+    /// The part of the present wait that the service's update policy asks for.
+    pub policy_wait: Duration,
     /// Set when the wait has been put as a question.
     pub asked: bool,
     /// The first failure seen, and its node; kept because the engine stores only five tasks a slot.
     pub first: Option<(String, AssignedNode)>,
-    /// How often a rollout was continued that the engine had paused for no fault of the image.
+    /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task
+    /// completing.
     pub continued: u32,
     /// The names of services that have tasks on the unit's node and are not in the plan, by id.
     pub names: BTreeMap<String, String>,
@@ -41,6 +44,8 @@ pub(super) struct UnitWatch {
     replicas: Option<(u64, u64)>,
     /// The slots that had a task before the update; `None` until the first reading.
     slots: Option<BTreeSet<u64>>,
+    /// The most tasks that counted as up because they had completed.
+    completed: usize,
     known: BTreeSet<String>,
     posted: bool,
     began: Duration,
@@ -56,6 +61,7 @@ impl UnitWatch {
             up: (Vec::new(), now),
             arrived: None,
             waits: (String::new(), now),
+            policy_wait: Duration::ZERO,
             asked: false,
             first: None,
             continued: 0,
@@ -64,6 +70,7 @@ impl UnitWatch {
                 .replicas()
                 .map(|(from, to)| if direction == Direction::Forward { (from, to) } else { (to, from) }),
             slots: None,
+            completed: 0,
             posted: known.is_some(),
             known: known.unwrap_or_default(),
             began: now,
@@ -161,6 +168,13 @@ impl UnitWatch {
             let platform = look.node(task).map(|node| node.platform.clone());
             (look.describe(task), AssignedNode { name: look.host(task), platform })
         });
+        self.policy_wait = look.policy_wait();
+        // The engine pauses once for each batch of a one-shot.
+        let completed =
+            seen.tasks.iter().filter(|task| task.state == TaskState::Complete && up.contains(&task.id)).count();
+        if completed > self.completed {
+            (self.completed, self.continued) = (completed, 0);
+        }
         if up != self.up.0 {
             self.up = (up, now);
         }

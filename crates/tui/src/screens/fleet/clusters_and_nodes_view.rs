@@ -15,7 +15,7 @@ use crate::state::{ClusterState, State};
 use crate::update::nodes;
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{Node, NodeState, TaskState};
+use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
 use pinnace_core::world::{ConnectionState, Degradation};
 
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
@@ -346,9 +346,12 @@ fn nodes_table(state: &State, room: usize) -> TableColumns<'_, Node> {
     TableColumns::new(room, vec![name, role, standing, tasks, about])
 }
 
-/// Counts the tasks that run on a node.
+/// Counts the tasks that run on a node. Those that are to stop count only where it matters that they are still there: on a
+/// node that is drained, or does not respond. One that came back has not reported their end yet.
 pub(crate) fn tasks_on(state: &State, node: &Node) -> usize {
     let world = state.world();
     let tasks = world.services.keys().flat_map(|id| world.tasks(id));
-    tasks.filter(|task| task.state == TaskState::Running && task.node.as_deref() == Some(&node.id)).count()
+    let is_left = node.state != NodeState::Ready || node.availability == Availability::Drain;
+    let runs = |task: &&Task| task.state == TaskState::Running && (is_left || task.desired <= TaskState::Complete);
+    tasks.filter(runs).filter(|task| task.node.as_deref() == Some(&node.id)).count()
 }

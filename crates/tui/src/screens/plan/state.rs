@@ -2,6 +2,7 @@
 
 use crate::clusters::ClusterId;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use pinnace_core::check;
 use pinnace_core::export;
@@ -11,6 +12,7 @@ use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, identity, moved, plan, pl
 use pinnace_core::plan::{Plan, PlanKind, Scope, Unit, UnitAction, UnitObject, at_most};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::{Fact, Facts};
+use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 
 use crate::availability::Unavailable;
@@ -135,10 +137,17 @@ impl PlanState {
         }
         self.second.clone_from(&draft.wants);
         self.fresh = match moved(&self.shown.plan, &draft.plan, &one.world) {
-            None => Freshness::UpToDate,
+            None => self.unverified_since(&draft).map_or(Freshness::UpToDate, Freshness::Stale),
             Some(moved) if draft.wants.is_empty() => Freshness::Stale(moved),
             Some(_) => Freshness::Checking,
         };
+    }
+
+    /// Returns why a registry does not verify an image that it did when the plan was made. The plan would do the same, but
+    /// needs another consent.
+    fn unverified_since(&self, draft: &PlanDraft) -> Option<String> {
+        let is_new = |unit: &&Unit| !self.shown.plan.unchecked().any(|known| known.service_id == unit.service_id);
+        draft.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean)
     }
 
     /// Plans again with another option or goal. Warnings have to be
@@ -245,6 +254,9 @@ impl PlanState {
     }
 }
 
+/// The time for which a registry's answer shows a new plan that the registry is up.
+const CONFIRMED: Duration = Duration::from_secs(5);
+
 /// Drops the facts about a goal's images that may be out of date, so that they are looked up again.
 pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
@@ -257,6 +269,10 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     }
     for image in images {
         forget_image(one, &image, now);
+        // What a digest names never changes, but its registry may have gone down since, and the nodes have to pull from it.
+        if matches!(one.facts.image(&image), Fact::Known { at, .. } if now.since(*at) >= CONFIRMED) {
+            one.facts.renew(&FactQuery::Image(image));
+        }
     }
 }
 

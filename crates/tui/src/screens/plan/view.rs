@@ -96,8 +96,8 @@ pub(crate) fn read_warnings(state: &State, screen: &PlanState, body: ScreenArea)
     let known = screen.read_warnings.min(warnings.len());
     let read = known + warnings[known..].iter().take_while(is_shown).count();
     let Some((first, start)) = warnings.get(read).map(|(at, item)| (*at, item.start)) else { return (read, None) };
-    // The window keeps a quarter of its lines below the cursor.
-    let end = start + list.page - list.page / 4;
+    // The window keeps a quarter of its lines below the cursor, and the notice about the warnings takes one more.
+    let end = (start + list.page - list.page / 4).saturating_sub(1);
     let last = warnings[read..].iter().take_while(|(_, item)| item.end <= end).last().map_or(first, |(at, _)| *at);
     (read, Some(last.cast_signed() - list.chosen.cast_signed()))
 }

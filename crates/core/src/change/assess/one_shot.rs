@@ -1,0 +1,56 @@
+//! Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
+
+use super::{UnitObservation, UnitVerdict, paused_without_fault};
+use crate::swarm::{FailureAction, RestartCondition, Task, TaskState, share_slot};
+use crate::time::span;
+
+/// Judges an update that the engine paused because `task` completed, while other slots have not run the target yet.
+pub(super) fn paused_by_its_end(look: &UnitObservation<'_>, task: &Task) -> UnitVerdict {
+    let why = look.describe(task);
+    // A continued rollback of the engine is an update, which it would roll back.
+    let is_final = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
+    // Old tasks that still run may be servers, which would all end.
+    if look.old().is_some() || is_final {
+        return UnitVerdict::Failed { why: format!("{why}; the engine paused the rollout") };
+    }
+    paused_without_fault(look, &why)
+}
+
+impl UnitObservation<'_> {
+    /// Returns whether the service's tasks may end: true for jobs, and for a restart condition other than `any`.
+    pub(super) fn ends(&self) -> bool {
+        self.service.mode.is_job() || self.service.restart != RestartCondition::Any
+    }
+
+    /// Returns whether every slot has run the target, or runs it.
+    pub(super) fn has_run_to_its_end(&self) -> bool {
+        self.ends() && self.wanted().is_ok_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
+    }
+
+    /// Returns whether a task has completed, and stands for its slot. The engine does not run a slot again whose last task
+    /// has the present template, however old that is; of a job it runs all.
+    pub(super) fn has_completed(&self, task: &Task) -> bool {
+        let is_kept = || {
+            let is_later = |other: &Task| other.created > task.created && share_slot(self.service, task, other);
+            !self.service.mode.is_job()
+                && task.desired != TaskState::Remove
+                && task.rest.as_ref().is_none_or(|rest| **rest == self.service.template)
+                && !self.tasks.iter().any(is_later)
+        };
+        self.ends() && task.state == TaskState::Complete && (self.is_new(task) || is_kept())
+    }
+
+    /// Returns the new tasks of the target that completed as they may.
+    pub(super) fn completed(&self) -> impl Iterator<Item = &Task> {
+        let is_it = |task: &&Task| task.state == TaskState::Complete && task.image == self.target && self.is_new(task);
+        self.tasks.iter().filter(|_| self.ends()).filter(is_it)
+    }
+
+    /// Says why the engine objects to a task that completed as it may.
+    pub(super) fn describe_completion(&self) -> String {
+        format!(
+            "it exited with code 0, and within {} the engine counts that as a failure",
+            span(self.service.policy.monitor)
+        )
+    }
+}
