@@ -1,5 +1,7 @@
 //! `pinnace status`: shows what runs and what is wrong.
 
+use std::time::Duration;
+
 use super::Exit;
 use super::node_conditions;
 use super::out::{self, Out};
@@ -21,7 +23,8 @@ use pinnace_core::world::World;
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
 pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let mut world = session.world().await?;
+    let stuck = Duration::from_secs(session.config.settings.stuck_seconds.into());
+    let mut world = session.world().await?.with_stuck_time(stuck);
     let only = group.map(|name| selector::group(&world, name)).transpose()?;
     let mut status = status(&session.name, &world, only.as_ref());
     let conditions = add_conditions(&session, &mut world, &mut status).await;
@@ -112,7 +115,8 @@ fn row(service: &Service, health: &Health) -> StatusService {
         running: health.running,
         desired: health.desired,
         state: health.state.label().to_owned(),
-        error: error.filter(|_| health.state.is_trouble()),
+        // A rollout that is not stuck yet may already have the engine's reason why it will be.
+        error: error.filter(|_| health.state.is_trouble() || health.error.is_some()),
         crashes: health.crashes.as_ref().map(|crashes| StatusCrashes {
             count: crashes.count,
             seconds: crashes.within.as_secs(),

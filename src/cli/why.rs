@@ -1,14 +1,18 @@
 //! `pinnace why`: shows why tasks are pending, node by node, and what would help.
 
+use std::time::Duration;
+
 use super::Exit;
 use super::node_conditions;
 use super::out::Out;
 use super::session::{CliContext, Failure, Session};
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::node_report::{describe_moves, node_report};
-use pinnace_core::placement_diagnosis::{ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waiting_tasks};
+use pinnace_core::placement_diagnosis::{
+    ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
+};
 use pinnace_core::plan::{Scope, plural};
-use pinnace_core::registry::Facts;
+use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, Service};
@@ -23,10 +27,11 @@ const MOST: usize = 15;
 /// The most rounds of reading what a rollback target depends on.
 const ROUNDS: usize = 8;
 
-/// Prints the diagnosis of each service of the target with pending tasks; exit code 1 if there is one.
+/// Prints the diagnosis of each service of the target that waits for a place to run; exit code 1 if there is one.
 pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let mut world = session.world().await?;
+    let stuck = Duration::from_secs(session.config.settings.stuck_seconds.into());
+    let mut world = session.world().await?.with_stuck_time(stuck);
     let (group, scope) = match selector::target(&world, target) {
         Ok(found) => found,
         Err(unknown) => match selector::node(&world, target) {
@@ -35,11 +40,14 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
         },
     };
     let is_named = matches!(scope, Scope::Service(_)) || world.members(&group).count() == 1;
-    let is_pending = |world: &World, service: &Service| waiting_tasks(world, &service.id).next().is_some();
+    let is_pending = |world: &World, service: &Service| waits_for_placement(world, &service.id);
     let services = world.members(&group).filter(|service| scope.holds(service));
     let services: Vec<Service> = services.filter(|service| is_named || is_pending(&world, service)).cloned().collect();
     for service in services.iter().filter(|service| is_pending(&world, service)).cloned().collect::<Vec<_>>() {
         learn_target(&session, &mut world, &group, &service).await?;
+        // Without their names, networks are named by their ids.
+        let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
+        let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
     let diagnosed: Vec<_> = services.iter().map(|service| (service, diagnose(&world, service))).collect();
     if json {
@@ -55,7 +63,7 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
             text(&session.out, &world, service, found);
         }
     }
-    let pending = diagnosed.iter().any(|(_, found)| !found.pending.is_empty());
+    let pending = diagnosed.iter().any(|(_, found)| !found.pending.is_empty() || found.has_no_node);
     Ok(if pending { Exit::Trouble } else { Exit::Done })
 }
 
@@ -110,7 +118,9 @@ async fn learn_target(
 
 fn text(out: &Out, world: &World, service: &Service, found: &PlacementDiagnosis) {
     let count: u64 = found.pending.iter().map(|reason| reason.tasks).sum();
-    if count == 0 {
+    if found.has_no_node {
+        out.line(&format!("{}: this global service runs on no node", service.name));
+    } else if count == 0 {
         let state = world.state(&service.id).label();
         out.line(&format!("{}: no task waits for a node ({state})", service.name));
         if !found.nodes.iter().any(|node| node.verdict == NodeVerdict::NoTask) {
@@ -119,8 +129,7 @@ fn text(out: &Out, world: &World, service: &Service, found: &PlacementDiagnosis)
     }
     for reason in &found.pending {
         let tasks = plural(usize::try_from(reason.tasks).unwrap_or(usize::MAX), "task");
-        let engine = if reason.engine.is_empty() { "no reason given yet" } else { &reason.engine };
-        out.line(&format!("{}: {} {tasks} pending: {engine}", service.name, reason.tasks));
+        out.line(&format!("{}: {} {tasks} pending: {}", service.name, reason.tasks, reason.describe()));
     }
     out.line("");
     let mut rows = vec![vec!["NODE".to_owned()]];

@@ -73,6 +73,7 @@ pub fn service(name: &str, image: &str) -> Service {
         stop_grace: Duration::from_secs(10),
         health_start: None,
         disables_health_check: false,
+        health_check: crate::swarm::HealthCheck::Inherited,
         exclusive: false,
         storage: Vec::new(),
         names: Box::default(),

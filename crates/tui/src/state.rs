@@ -106,6 +106,7 @@ impl State {
     pub fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
         let known = |one: ClusterState| ClusterState {
             facts: one.facts.with_contracts(&config.contracts).with_bases(&config.settings.bases),
+            world: one.world.with_stuck_time(std::time::Duration::from_secs(config.settings.stuck_seconds.into())),
             ..one
         };
         let clusters = Clusters::new(clusters.into_iter().map(known).collect());

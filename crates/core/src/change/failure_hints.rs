@@ -3,9 +3,13 @@
 //! The matched texts are those of swarmkit's scheduler (`manager/scheduler/filter.go`), of its container
 //! executor, and of this crate's own judgements.
 
+use crate::swarm::is_about_image;
+
+const NO_ADDRESS: &str = "one of its networks likely has no free address: `pinnace why SERVICE` names them";
+
 /// Returns the remediation for a unit that neither fails nor converges, by the reason it waits for.
 pub fn stuck(waits: &str) -> &'static str {
-    const KNOWN: [(&str, &str); 13] = [
+    const KNOWN: [(&str, &str); 14] = [
         (
             "scheduling constraints not satisfied",
             "activate a node that its constraints match (`docker node update --availability active NODE`), add the \
@@ -15,7 +19,11 @@ pub fn stuck(waits: &str) -> &'static str {
         ("not available for new tasks", "activate the node: `docker node update --availability active NODE`"),
         ("insufficient resources", "free CPU or memory on its nodes, or lower its reservations"),
         ("unsupported platform", "pin an image that is built for its nodes' platform"),
-        ("host-mode port already in use", "free the port on its nodes: another program, or its old task, uses it"),
+        (
+            "host-mode port already in use",
+            "another service, or its own old task, has the port: see `pinnace why SERVICE`",
+        ),
+        ("the next is new", NO_ADDRESS),
         ("max replicas per node", "add a node, or raise the service's maximum of tasks per node"),
         ("missing plugin", "install the volume or network driver that it uses on its nodes"),
         ("accepts no new tasks", "activate the node: `docker node update --availability active NODE`"),
@@ -33,11 +41,16 @@ pub fn stuck(waits: &str) -> &'static str {
 pub fn after(why: &str) -> &'static str {
     const KNOWN: [(&str, &str); 9] = [
         ("context canceled", "apply it again: the engine broke off a start, and the image is not to blame"),
-        ("No such image", "the node could not get the image: run `pinnace check` for the likely reason"),
+        ("ip addresses may be exhausted", "run fewer tasks in its networks, or move it to one with a larger subnet"),
         ("unhealthy", "its health check fails: look at the service's logs"),
         ("(137)", "it was killed, possibly out of memory: look at its logs and its memory limit"),
         ("non-zero exit", "the program exited: look at the service's logs"),
-        ("exited with code 0", "the program exited: look at the service's logs"),
+        // The engine reports both as `complete`, without an error.
+        (
+            "exited with code 0",
+            "either the engine stopped it for a failed health check, or it ended by itself: look at the service's logs, \
+             and at the health check of its spec or image",
+        ),
         ("bind source path does not exist", "create that folder on the node, or run the service where it exists"),
         ("unable to find user", "set a user that exists in the image"),
         ("no longer meets constraints", "check the node's labels and availability: `docker node inspect NODE`"),
@@ -46,6 +59,7 @@ pub fn after(why: &str) -> &'static str {
     let known = KNOWN.iter().find(|(words, _)| why.contains(words));
     match known {
         Some((_, helps)) => helps,
+        None if is_about_image(why) => "the node could not get the image: run `pinnace check` for the likely reason",
         None if starts(why) => "the image lacks what the service's command needs: look at its entry point",
         None => "look at the service's tasks and logs",
     }

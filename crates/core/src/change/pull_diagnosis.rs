@@ -1,6 +1,6 @@
 //! The diagnosis of a failed image pull on a node.
 //!
-//! The engine reports every such failure as `No such image`: a missing tag, credentials, a name, a
+//! Most engines report every such failure as `No such image`: a missing tag, credentials, a name, a
 //! certificate, a platform. Two look-ups distinguish most of them: one with the operator's credentials, and
 //! one by the engine without any.
 
@@ -26,13 +26,17 @@ pub struct AssignedNode {
     pub platform: Option<Platform>,
 }
 
+/// The engine keeps the credentials that a service was given, also after they expire: a login alone changes nothing.
+const SEND: &str = "plan again with `--send-credentials` (`c` in the console), so that yours replace the service's";
+
 /// Returns the likely cause and its remediation; `None` if nothing is known about the image.
 pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<(String, String)> {
     let host = &image.host;
     let known = match (&asked.ours, asked.ours.failed()) {
         (_, Some(why)) => {
             let refusal = refusal(image, why);
-            return Some((refusal.cause, refusal.hint));
+            let hint = if why.concerns_login() { format!("{}; then {SEND}", refusal.hint) } else { refusal.hint };
+            return Some((refusal.cause, hint));
         }
         (Fact::Known { value, .. }, _) => value,
         _ => return None,
@@ -47,13 +51,12 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
         ));
     }
     match asked.bare.failed() {
-        Some(why) if why.concerns_login() => Some((
-            format!("{host} has it, but requires credentials: the service has none that work"),
-            format!("run `docker login {host}` here and plan again, so that the update sends credentials"),
-        )),
+        Some(why) if why.concerns_login() => {
+            Some((format!("{host} has it, but requires credentials: the service has none that work"), SEND.to_owned()))
+        }
         Some(LookupError::NotFound) => Some((
             format!("{host} has it with the credentials used here, but not without credentials"),
-            format!("run `docker login {host}` here and plan again, so that the update sends credentials"),
+            SEND.to_owned(),
         )),
         Some(why) => Some((
             format!("{host} has it, but the engine here cannot get it: {}", why.text()),

@@ -91,7 +91,7 @@ pub(crate) fn run_time(task: &Task, service: &Service, now: Time) -> Option<Dura
     // A task can wait this long beside the task that it replaces, or while its health is not yet checked.
     let idle = service.restart_delay + service.stop_grace + service.health_start.unwrap_or_default();
     let proves = match task.state {
-        TaskState::Complete if may_complete(service) => true,
+        TaskState::Complete if may_complete(service) && service.server_sign(task, &[]).is_none() => true,
         // A task that was stopped before it ran has an error.
         TaskState::Complete | TaskState::Shutdown => task.error.is_empty() && life >= LONG_RUN + idle,
         // The error of a container that ran and ended by itself; other errors come from containers that never started

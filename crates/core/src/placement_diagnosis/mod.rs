@@ -4,6 +4,7 @@
 //! The engine counts a node by the first filter that refuses it, and says neither which node nor by how much. Both follow
 //! from its nodes, services and tasks. What does not follow from them is not known, and is never called a fit.
 
+mod addresses;
 mod conditions;
 mod reason;
 mod remedies;
@@ -14,7 +15,9 @@ use std::cmp::Reverse;
 
 use crate::plan::plural;
 use crate::shared_code::SharedSort as _;
-use crate::swarm::{Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState};
+use crate::swarm::{
+    HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState,
+};
 use crate::world::World;
 
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
@@ -25,6 +28,8 @@ pub use remedies::{PlacementRemedy, RemedyAction};
 pub struct PlacementDiagnosis {
     /// The reasons of its pending tasks, the most frequent first; empty if none is pending.
     pub pending: Vec<PendingReason>,
+    /// Set for a global service that no node may run, so that it has not even a pending task.
+    pub has_no_node: bool,
     /// The conditions that a node has to meet, in the order of the scheduler's filters.
     pub conditions: Vec<PlacementCondition>,
     /// All nodes, those nearest to fitting first.
@@ -47,6 +52,15 @@ pub struct PendingReason {
 }
 
 impl PendingReason {
+    /// Returns the engine's reason; it gives none for a task that waits for an address.
+    pub fn describe(&self) -> &str {
+        match self.engine.as_str() {
+            "" if self.computed == addresses::REASON => addresses::REASON,
+            "" => "no reason given yet",
+            engine => engine,
+        }
+    }
+
     /// Returns whether the engine gives another reason than the computed one.
     pub fn is_contradicted(&self) -> bool {
         !self.engine.is_empty() && !reason::are_equal(&self.engine, &self.computed)
@@ -109,37 +123,63 @@ struct PlacementInput<'a> {
     world: &'a World,
     service: &'a Service,
     loads: NodeLoads<'a>,
+    /// The tasks that wait for the scheduler.
+    waiting: Vec<&'a Task>,
 }
 
-/// Iterates over the tasks of a service that wait for a node, by its id.
-pub fn waiting_tasks<'a>(world: &'a World, service: &str) -> impl Iterator<Item = &'a Task> {
-    let waits = |task: &&Task| task.state == TaskState::Pending && task.desired <= TaskState::Complete;
+/// Returns whether a service waits for a place to run, by its id: a task of it does, or it is global and no node may run it.
+pub fn waits_for_placement(world: &World, service: &str) -> bool {
+    waiting_tasks(world, service).next().is_some() || has_no_node(world, service)
+}
+
+/// Iterates over the tasks of a service that wait for their addresses or for a node.
+fn waiting_tasks<'a>(world: &'a World, service: &str) -> impl Iterator<Item = &'a Task> {
+    let waits = |task: &&Task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete;
     world.tasks(service).iter().filter(waits)
+}
+
+fn has_no_node(world: &World, id: &str) -> bool {
+    let Some((service, health)) = world.services.get(id).zip(world.health(id)) else { return false };
+    let is_down = health.running == 0 && matches!(health.state, HealthState::Pending | HealthState::NodeDown);
+    is_down && is_global(service) && !world.candidates(service).into_iter().any(Node::takes_tasks)
+}
+
+fn is_global(service: &Service) -> bool {
+    matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
 }
 
 /// Judges all nodes for one more task of a service, and explains its pending tasks.
 pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let loads = NodeLoads::with_stopping(world.services.values().map(|other| (other, world.tasks(&other.id))));
-    let input = PlacementInput { world, service, loads };
-    let waiting: Vec<&Task> = waiting_tasks(world, &service.id).collect();
+    let lacks_address = |task: &&Task| task.state == TaskState::New && service.needs_addresses();
+    let (new, waiting): (Vec<&Task>, Vec<&Task>) = waiting_tasks(world, &service.id).partition(lacks_address);
+    let input = PlacementInput { world, service, loads, waiting };
+    let (waiting, has_no_node) = (&input.waiting, has_no_node(world, &service.id));
     let unread = input.unread_services();
-    let is_explained = waiting.iter().all(|task| task.error.is_empty());
+    let is_explained = new.is_empty() && waiting.iter().all(|task| task.error.is_empty());
     let is_certain = unread == 0 && service.needs.cluster_volumes.is_empty() && is_explained;
     let names = NodeNames::new(world.nodes.values());
-    let mut judged: Vec<_> =
-        world.nodes.values().map(|node| input.judge(node, names.of(node), &waiting, is_certain)).collect();
+    let mut judged: Vec<_> = world.nodes.values().map(|node| input.judge(node, names.of(node), is_certain)).collect();
     judged.shared_sort_by_cached_key(|judged| input.distance(judged));
     let conditions = conditions::of(service, &judged);
-    let pending = PlacementInput::reasons(&waiting, &judged);
-    let remedies = if pending.is_empty() { Vec::new() } else { remedies::find(&input, &judged) };
-    let notes = input.notes(&pending, &judged, unread);
+    let mut pending = PlacementInput::reasons(waiting, &judged);
+    let mut remedies =
+        if pending.is_empty() && !has_no_node { Vec::new() } else { remedies::find(&input, &judged, has_no_node) };
+    let mut notes = input.notes(&pending, &judged, unread);
+    if !new.is_empty() {
+        let computed = addresses::REASON.to_owned();
+        pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed });
+        pending.shared_sort_by_key(|reason| Reverse(reason.tasks));
+        notes.insert(0, addresses::NOTE.to_owned());
+        remedies.insert(0, addresses::remedy(world, service));
+    }
     let nodes = judged.into_iter().map(|judged| input.suitability(&judged, &conditions)).collect();
-    PlacementDiagnosis { pending, conditions, nodes, notes, remedies }
+    PlacementDiagnosis { pending, has_no_node, conditions, nodes, notes, remedies }
 }
 
 impl PlacementInput<'_> {
     fn is_global(&self) -> bool {
-        matches!(self.service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
+        is_global(self.service)
     }
 
     /// Counts the services whose running tasks were not read yet, if they could matter.
@@ -152,18 +192,20 @@ impl PlacementInput<'_> {
         self.world.services.values().filter(is_unread).count()
     }
 
-    fn judge<'n>(&self, node: &'n Node, name: String, waiting: &[&Task], is_certain: bool) -> JudgedNode<'n> {
+    fn judge<'n>(&self, node: &'n Node, name: String, is_certain: bool) -> JudgedNode<'n> {
         let is_here = |task: &Task| task.node.as_ref() == Some(&node.id);
         let lives = |task: &Task| {
             task.desired <= TaskState::Complete && task.state > TaskState::Pending && !task.state.is_over()
         };
-        let has_task =
-            self.is_global() && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
+        // With start-first, a new task may wait beside the old one.
+        let waits_here = self.waiting.iter().any(|task| is_here(task));
+        let has_task = self.is_global()
+            && !waits_here
+            && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
         let own = if has_task { OwnTasks::Leave } else { OwnTasks::Stay };
         let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.places, own).collect();
         // The orchestrator of global services makes no task for such a node, so none can be pending.
         let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
-        let waits_here = waiting.iter().any(|task| is_here(task));
         let verdict = if has_task {
             NodeVerdict::HasTask
         } else if self.is_global() && !waits_here && refusals.iter().any(excludes) {

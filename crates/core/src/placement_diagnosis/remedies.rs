@@ -1,6 +1,7 @@
 //! What would help a task that no node fits.
 
 use std::borrow::Cow;
+use std::mem::discriminant;
 
 use super::{JudgedNode, NodeVerdict, PlacementInput};
 use crate::history::{TargetSearch, node_conditions, way_back};
@@ -10,7 +11,8 @@ use crate::sanitize::clean;
 use crate::sanitize::quoted;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, impossible, member_of,
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
+    member_of, share_slot,
 };
 
 /// The most nodes that are named for one remedy.
@@ -56,10 +58,19 @@ fn other(text: String, command: String) -> PlacementRemedy {
     PlacementRemedy { action: RemedyAction::Other, text, command }
 }
 
-/// Finds what would help, the most likely first. A remedy for a node is only named if nothing else refuses that node.
-pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>]) -> Vec<PlacementRemedy> {
-    let search = RemedySearch { input, judged };
+/// Finds what would help, the most likely first. A remedy for a node names everything that refuses that node.
+pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no_node: bool) -> Vec<PlacementRemedy> {
+    // The task of a global service is bound to its node, so no other node can help it.
+    let could_help = |judged: &&JudgedNode<'_>| match judged.verdict {
+        NodeVerdict::NoTask => has_no_node,
+        NodeVerdict::Refused => {
+            !input.is_global() || input.waiting.iter().any(|task| task.node.as_ref() == Some(&judged.node.id))
+        }
+        _ => false,
+    };
+    let search = RemedySearch { input, refused: judged.iter().filter(could_help).collect() };
     let mut found = Vec::new();
+    found.extend(search.stop_first());
     found.extend(search.rollback());
     found.extend(search.last_update());
     found.extend(search.active_nodes());
@@ -69,15 +80,17 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>]) -> Vec
     found.extend(search.ports());
     found.extend(search.maximum());
     found.extend(search.plugins());
-    if found.is_empty() {
-        found.extend(search.nearest());
+    // A label for another node must not hide what keeps the task off the nodes that its constraints mean.
+    if let Some(nearest) = search.nearest().filter(|nearest| found.is_empty() || search.is_only_way(nearest)) {
+        found.push(search.obstacles(nearest));
     }
     found
 }
 
 struct RemedySearch<'a> {
     input: &'a PlacementInput<'a>,
-    judged: &'a [JudgedNode<'a>],
+    /// The nodes that refuse a task which could run there, the nearest first.
+    refused: Vec<&'a JudgedNode<'a>>,
 }
 
 impl<'a> RemedySearch<'a> {
@@ -87,12 +100,59 @@ impl<'a> RemedySearch<'a> {
 
     /// Iterates over the refused nodes, the nearest first.
     fn refused(&self) -> impl Iterator<Item = &'a JudgedNode<'a>> {
-        self.judged.iter().filter(|judged| judged.verdict == NodeVerdict::Refused)
+        self.refused.iter().copied()
     }
 
     /// Iterates over the nodes that only refusals of one kind keep from fitting.
     fn refused_only(&self, is_it: impl Fn(&Refusal) -> bool) -> impl Iterator<Item = &'a JudgedNode<'a>> {
         self.refused().filter(move |judged| judged.refusals.iter().all(&is_it))
+    }
+
+    /// Returns whether a node has an old task that runs until a waiting one has started, as the order start-first has it.
+    fn has_old_task(&self, judged: &JudgedNode<'_>) -> bool {
+        let mut tasks = self.input.world.tasks(&self.service().id).iter();
+        tasks.any(|old| {
+            let runs = old.state == TaskState::Running && old.desired == TaskState::Running;
+            let is_replaced = self.input.waiting.iter().any(|new| share_slot(self.service(), old, new));
+            runs && is_replaced && old.node.as_ref() == Some(&judged.node.id)
+        })
+    }
+
+    /// Proposes the order stop-first if nothing but the service's own old task is in the way of the new one.
+    fn stop_first(&self) -> Option<PlacementRemedy> {
+        let service = self.service();
+        let fits = |judged: &&JudgedNode<'_>| {
+            let refusal = self.input.loads.refusal(judged.node, service, &service.places, OwnTasks::Leave);
+            refusal.is_none() && self.has_old_task(judged)
+        };
+        let held = self.refused().find(fits)?.refusals.iter().map(|refusal| match refusal {
+            Refusal::HostModePort(port) => format!("port {port}"),
+            Refusal::MaxPerNode(most) => format!("its place (max {most} per node)"),
+            _ => "the resources".to_owned(),
+        });
+        let (held, nodes) = (held.collect::<Vec<_>>().join(" and "), names(self.refused().filter(fits))?);
+        Some(other(
+            format!(
+                "switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
+                 new one runs. Each task is then down while it is replaced"
+            ),
+            format!("docker service update --update-order stop-first {}", quoted(&service.name)),
+        ))
+    }
+
+    /// Returns whether one more node could take a task: a constraint to one host rules that out.
+    fn takes_new_nodes(&self) -> bool {
+        let names_host = |text: &String| {
+            let key = text.split_once("==").map(|(key, _)| key.trim().to_lowercase());
+            matches!(key.as_deref(), Some("node.id" | "node.hostname"))
+        };
+        !self.input.is_global() && !self.service().constraints.iter().any(names_host)
+    }
+
+    /// Returns whether a node would have the resources for a task, were it empty.
+    fn is_large(&self, judged: &JudgedNode<'_>) -> bool {
+        let (needed, offered) = (&self.service().needs.reserved, judged.node.offer.resources.as_ref());
+        shortages(judged).all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
     }
 
     /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
@@ -203,7 +263,6 @@ impl<'a> RemedySearch<'a> {
         if !found.is_empty() {
             return found;
         }
-        let lacks_label = |refusal: &Refusal| matches!(refusal, Refusal::Constraint(text) if label(text).is_some());
         if let Some(judged) = self.refused_only(lacks_label).next() {
             let labels = judged.refusals.iter().filter_map(|refusal| match refusal {
                 Refusal::Constraint(text) => label(text),
@@ -215,11 +274,17 @@ impl<'a> RemedySearch<'a> {
                 format!("if {} is meant for it, add the label {}", judged.name, labels.join(", ")),
                 format!("docker node update {} {}", options.join(" "), node_argument(judged)),
             ));
-        } else if let Some((constraint, _)) = impossible.first() {
+            return found;
+        }
+        for (constraint, _) in &impossible {
             found.push(other(
                 format!("no node satisfies {constraint}: correct it, or bring the node that it means back"),
                 String::new(),
             ));
+        }
+        if found.is_empty() && self.input.world.candidates(service).is_empty() {
+            let all = service.constraints.join(" and ");
+            found.push(other(format!("no node satisfies {all} at once: correct or remove one"), String::new()));
         }
         found
     }
@@ -227,14 +292,8 @@ impl<'a> RemedySearch<'a> {
     /// Proposes the node with the smallest shortage, and names who reserves most of what is short there. If no node is
     /// large enough, nothing can be freed.
     fn resources(&self) -> Option<PlacementRemedy> {
-        let needed = &self.service().needs.reserved;
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
-        let is_large = |judged: &&JudgedNode<'_>| {
-            let offered = judged.node.offer.resources.as_ref();
-            offered
-                .is_some_and(|offered| shortages(judged).all(|short| offered.of(&short.kind) >= needed.of(&short.kind)))
-        };
-        let large = only().find(is_large);
+        let large = only().find(|judged| self.is_large(judged));
         let judged = large.or_else(|| only().next())?;
         let short: Vec<&Shortage> = shortages(judged).collect();
         let kind = &short.first()?.kind;
@@ -260,23 +319,41 @@ impl<'a> RemedySearch<'a> {
         let lower = "lower what the service reserves, which restarts its tasks";
         let text = if large.is_some() {
             format!("free {amounts} on {name}{by}, or {lower}")
+        } else if self.refused().any(|other| is_meant(other) && self.is_large(other)) {
+            format!("{lower}: {name} is too small, even without other tasks")
         } else {
             format!("{lower}: no node that it may use is large enough, even without other tasks")
         };
         Some(other(text, command))
     }
 
+    /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
     fn ports(&self) -> Option<PlacementRemedy> {
-        let judged = self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_))).next()?;
-        let port = judged.refusals.iter().find_map(|refusal| match refusal {
-            Refusal::HostModePort(port) => Some(port),
-            _ => None,
-        })?;
-        let mut by = self.input.loads.publishers(judged.node, port);
-        let by = by.find(|id| *id != self.service().id).and_then(|id| self.input.world.services.get(id));
-        let text = match by {
-            Some(other) => format!("free port {port} on {}: {} uses it", judged.name, other.name),
-            None => format!("add a node, or run fewer tasks: each node has port {port} only once"),
+        let own = &self.service().id;
+        let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
+        let users = |judged: &JudgedNode<'_>| -> Vec<(String, &str)> {
+            let ports = self.service().needs.ports.iter();
+            let users = ports.flat_map(|port| self.input.loads.publishers(judged.node, port).map(move |id| (port, id)));
+            users.map(|(port, id)| (port.to_string(), id)).collect()
+        };
+        if let Some(judged) = only().find(|judged| users(judged).iter().all(|(_, id)| id != own)) {
+            let free = users(judged).into_iter().map(|(port, id)| {
+                let user = self.input.world.services.get(id).map_or(id, |user| &user.name);
+                format!("free port {port} on {}: {user} uses it", judged.name)
+            });
+            return Some(other(free.collect::<Vec<_>>().join("; "), String::new()));
+        }
+        let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service()) == 0;
+        let judged = only().find(is_leaving).or_else(|| only().next())?;
+        let (port, _) = users(judged).into_iter().find(|(_, id)| id == own)?;
+        let text = if is_leaving(&judged) {
+            format!("wait: its old task on {} is stopping, and has port {port} until it has ended", judged.name)
+        } else if self.takes_new_nodes() {
+            format!("add a node, or run fewer tasks: each node has port {port} only once")
+        } else if only().any(|judged| self.has_old_task(judged)) {
+            return None;
+        } else {
+            format!("run fewer tasks: each node has port {port} only once")
         };
         Some(other(text, String::new()))
     }
@@ -285,8 +362,9 @@ impl<'a> RemedySearch<'a> {
         self.refused_only(|refusal| matches!(refusal, Refusal::MaxPerNode(_))).next()?;
         let (service, most) = (self.service(), self.service().needs.max_per_node);
         let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
+        let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
         Some(other(
-            format!("add a node, or raise its maximum of {tasks} per node"),
+            format!("{add}raise its maximum of {tasks} per node"),
             format!("docker service update --replicas-max-per-node {} {}", most + 1, quoted(&service.name)),
         ))
     }
@@ -301,12 +379,69 @@ impl<'a> RemedySearch<'a> {
         Some(other(format!("install the {} on {}", missing.join(" and the "), judged.name), String::new()))
     }
 
-    /// Says what all refuses the nearest node, if no node is refused for one reason alone.
-    fn nearest(&self) -> Option<PlacementRemedy> {
-        let judged = self.refused().next()?;
-        let reasons: Vec<String> = judged.refusals.iter().map(ToString::to_string).collect();
-        Some(other(format!("{} is the nearest: {}", judged.name, reasons.join("; ")), String::new()))
+    /// Returns the node that is easiest to make fit. One that a constraint excludes by its name, role or platform is never
+    /// meant to run the task.
+    fn nearest(&self) -> Option<&'a JudgedNode<'a>> {
+        let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
+        let needs_other_spec =
+            |judged: &JudgedNode<'_>| judged.refusals.contains(&Refusal::Platform) || !self.is_large(judged);
+        self.refused_only(can_change).min_by_key(|judged| (!is_meant(judged), needs_other_spec(judged)))
     }
+
+    /// Returns whether no node that is as suitable as the nearest has a remedy of its own.
+    fn is_only_way(&self, nearest: &JudgedNode<'_>) -> bool {
+        let has_one_kind = |judged: &JudgedNode<'_>| {
+            judged.refusals.windows(2).all(|pair| pair.first().map(discriminant) == pair.last().map(discriminant))
+        };
+        let has_remedy = |judged: &JudgedNode<'_>| {
+            let own = OwnTasks::Leave;
+            let fits = || self.input.loads.refusal(judged.node, self.service(), &self.service().places, own).is_none();
+            (has_one_kind(judged) && self.is_large(judged) >= self.is_large(nearest))
+                || (self.has_old_task(judged) && fits())
+        };
+        if !is_meant(nearest) {
+            return self.refused_only(lacks_label).next().is_none();
+        }
+        !self.refused().any(|judged| is_meant(judged) && has_remedy(judged))
+    }
+
+    /// Names everything that refuses a node.
+    fn obstacles(&self, judged: &JudgedNode<'_>) -> PlacementRemedy {
+        let describe = |refusal: &Refusal| match refusal {
+            Refusal::Unavailable => format!("{refusal} ({})", super::conditions::standing(judged.node)),
+            Refusal::Resources(_) if !self.is_large(judged) => {
+                format!("{refusal}, and too small even without other tasks")
+            }
+            Refusal::HostModePort(port) => {
+                let by =
+                    self.input.loads.publishers(judged.node, port).find_map(|id| self.input.world.services.get(id));
+                match by {
+                    Some(by) if by.id == self.service().id && self.has_old_task(judged) => {
+                        format!("{refusal} by its own old task (start-first)")
+                    }
+                    Some(by) => format!("{refusal} by {}", by.name),
+                    None => refusal.to_string(),
+                }
+            }
+            _ => refusal.to_string(),
+        };
+        let reasons: Vec<String> = judged.refusals.iter().map(describe).collect();
+        other(format!("{} is the nearest: {}", judged.name, reasons.join("; ")), String::new())
+    }
+}
+
+/// Returns whether a node satisfies all constraints.
+fn is_meant(judged: &JudgedNode<'_>) -> bool {
+    !judged.refusals.iter().any(|refusal| matches!(refusal, Refusal::Constraint(_)))
+}
+
+fn is_about_label(constraint: &str) -> bool {
+    let constraint = constraint.trim_start().to_lowercase();
+    constraint.starts_with("node.labels.") || constraint.starts_with("engine.labels.")
+}
+
+fn lacks_label(refusal: &Refusal) -> bool {
+    matches!(refusal, Refusal::Constraint(text) if label(text).is_some())
 }
 
 /// Iterates over the resources that a node has too little of.

@@ -230,7 +230,7 @@ fn what_helps() {
                 case(0)(setup);
                 case(4)(setup);
             },
-            "a is the nearest: accepts no new tasks; no log plugin `gelf` | ".into(),
+            "a is the nearest: accepts no new tasks (drained); no log plugin `gelf` | ".into(),
         ),
     ] {
         assert_eq!(text(set), helps);

@@ -6,8 +6,10 @@
 mod counts;
 mod crashes;
 mod exits;
+mod no_node;
 mod node_loss;
 mod replacement;
+mod stalls;
 mod state;
 mod trouble_start;
 
@@ -21,6 +23,8 @@ use crate::time::Time;
 pub(crate) use crashes::has_crashed;
 use crashes::is_current;
 pub use crashes::{CrashCount, CrashSeries};
+pub use stalls::STUCK;
+use stalls::is_awaited;
 pub use state::HealthState;
 pub(crate) use trouble_start::{TroubleStart, trouble_start};
 
@@ -90,9 +94,16 @@ const RECOVERED: Duration = Duration::from_secs(30);
 /// write, such as one for more replicas, or while others run: pulls and starts usually take less.
 const STALLED: Duration = Duration::from_secs(30);
 
-/// Assesses a service. `tasks` may hold only the running tasks, or none, if no more was read.
-pub(crate) fn assess(service: &Service, tasks: &[Task], nodes: &BTreeMap<String, Node>, now: Time) -> Health {
-    let view = HealthInput::new(service, tasks, nodes, now);
+/// Assesses a service. `tasks` may hold only the running tasks, or none, if no more was read. A wait of `stuck` needs
+/// attention.
+pub(crate) fn assess(
+    service: &Service,
+    tasks: &[Task],
+    nodes: &BTreeMap<String, Node>,
+    now: Time,
+    stuck: Duration,
+) -> Health {
+    let view = HealthInput::new(service, tasks, nodes, now, stuck);
     let running = view.running();
     let desired = view.desired(running);
     let state = view.state(running, desired);
@@ -107,7 +118,7 @@ pub(crate) fn assess(service: &Service, tasks: &[Task], nodes: &BTreeMap<String,
         error: if is_loud { view.error(state) } else { None },
         left: if running < desired && is_loud { view.left() } else { Vec::new() },
         waits: if matches!(state, HealthState::Pending | HealthState::Updating) || (is_loud && view.pulls_long()) {
-            view.waits()
+            view.waits(state, running)
         } else {
             None
         },
@@ -142,15 +153,27 @@ struct HealthInput<'a> {
     slots: Vec<Vec<&'a Task>>,
     nodes: &'a BTreeMap<String, Node>,
     now: Time,
+    stuck: Duration,
 }
 
 impl<'a> HealthInput<'a> {
-    fn new(service: &'a Service, tasks: &'a [Task], nodes: &'a BTreeMap<String, Node>, now: Time) -> Self {
-        Self { service, tasks, slots: tasks_by_slot(service, tasks), nodes, now }
+    fn new(
+        service: &'a Service,
+        tasks: &'a [Task],
+        nodes: &'a BTreeMap<String, Node>,
+        now: Time,
+        stuck: Duration,
+    ) -> Self {
+        Self { service, tasks, slots: tasks_by_slot(service, tasks), nodes, now, stuck }
     }
 
     fn wanted(&self) -> impl Iterator<Item = &Task> {
         self.tasks.iter().filter(|task| task.desired == TaskState::Running)
+    }
+
+    /// Iterates over the tasks that should run now, with those of a job that have not started.
+    fn due(&self) -> impl Iterator<Item = &Task> {
+        self.wanted().chain(self.tasks.iter().filter(|task| task.desired == TaskState::Complete && is_awaited(task)))
     }
 
     fn is_running(&self, task: &Task) -> bool {
@@ -160,6 +183,10 @@ impl<'a> HealthInput<'a> {
     fn state(&self, running: u64, desired: u64) -> HealthState {
         if let Some(over) = self.over(running, desired) {
             return over;
+        }
+        if running == 0 && self.no_node().is_some() {
+            let is_lost = self.tasks.iter().any(|task| self.is_lost(task));
+            return if is_lost { HealthState::NodeDown } else { HealthState::Pending };
         }
         let update = self.service.update.as_ref().map(|update| &update.state);
         let is_paused = self.service.is_rollout_paused();
@@ -178,7 +205,7 @@ impl<'a> HealthInput<'a> {
         }
         let exited = if running < desired { self.exited() } else { None };
         // What the swarm gave up is in no loop any more.
-        if exited == Some(HealthState::Failing) {
+        if exited == Some(HealthState::Failing) || (running < desired && self.ended_server().is_some()) {
             return HealthState::Failing;
         }
         if let Some(state) = self.loops(false) {
@@ -193,10 +220,15 @@ impl<'a> HealthInput<'a> {
             return state;
         }
         let updating = update.is_some_and(UpdateState::is_in_progress);
-        if running < desired {
+        if self.is_stuck() {
+            return HealthState::Pending;
+        }
+        // The engine wants no task of a global service while it waits to restart them, or before it has made them.
+        let is_absent = self.service.mode == ServiceMode::Global && running == 0 && !self.nodes.is_empty();
+        if running < desired || is_absent {
             let started = self.service.update.as_ref().and_then(|update| update.started);
             let stalled = running == 0 && started.is_some_and(|at| self.now.since(at) >= STALLED);
-            let stuck = is_paused || stalled || self.wanted().any(|task| !task.error.is_empty());
+            let stuck = is_paused || stalled || self.due().any(|task| !task.error.is_empty());
             let written = self.service.updated.is_some_and(|at| self.now.since(at) < STALLED);
             let is_new = written || (running > 0 && self.is_replacing());
             return match (stuck, updating, is_new) {
@@ -216,19 +248,26 @@ impl<'a> HealthInput<'a> {
                 return Some(HealthState::Finished);
             }
             ServiceMode::GlobalJob
-                if running == 0 && self.service.completed.unwrap_or(0) > 0 && !self.newest_ended_badly() =>
+                if running == 0
+                    && self.service.completed.unwrap_or(0) > 0
+                    && !self.newest_ended_badly()
+                    && !self.is_stuck() =>
             {
                 return Some(HealthState::Finished);
             }
             _ => {}
         }
-        let one_shot = self.service.restart != RestartCondition::Any && running == 0 && desired > 0;
-        // Before the ended tasks were read, or once the engine forgot them, nothing tells whether they succeeded.
-        if one_shot && self.slots.is_empty() {
-            return Some(HealthState::Unknown);
+        let is_wanted = desired > 0 || self.service.mode == ServiceMode::Global;
+        if self.service.restart == RestartCondition::Any || running > 0 || !is_wanted {
+            return None;
         }
-        (one_shot && self.newest_per_slot().all(|task| task.state == TaskState::Complete))
-            .then_some(HealthState::Finished)
+        // Before the ended tasks were read, or once the engine forgot them, nothing tells whether they succeeded.
+        if self.slots.is_empty() {
+            let is_down = !self.service.names.ports.is_empty() || self.no_node().is_some();
+            return (!is_down).then_some(HealthState::Unknown);
+        }
+        let is_complete = self.newest_per_slot().all(|task| task.state == TaskState::Complete);
+        (is_complete && self.ended_server().is_none()).then_some(HealthState::Finished)
     }
 
     fn newest_per_slot(&self) -> impl Iterator<Item = &'a Task> {
@@ -320,6 +359,10 @@ impl<'a> HealthInput<'a> {
                 .flatten()
                 .max_by_key(|task| (fails && task.state.is_failure(), task.since.max(task.created)));
         }
+        // Earlier failures were followed by another try; this end is not.
+        if let Some(ended) = self.ended_server().filter(|ended| newest.is_none_or(|task| task.since <= ended.at)) {
+            return Some(ended);
+        }
         let Some(newest) = newest else { return self.used_up_restarts().filter(|_| fails) };
         Some(TaskError {
             text: newest.error.to_string(),
@@ -335,13 +378,25 @@ impl<'a> HealthInput<'a> {
         ended.filter_map(|task| task.since).max().filter(|at| self.now.since(*at) < LOOP_WINDOW)
     }
 
-    fn waits(&self) -> Option<String> {
-        let waiting = self.wanted().filter(|task| !self.is_running(task) && !task.state.is_over());
+    fn waits(&self, state: HealthState, running: u64) -> Option<String> {
+        let no_node = || self.no_node().filter(|_| running == 0);
+        no_node().or_else(|| self.task_waits(state)).or_else(|| self.idle_rollout())
+    }
+
+    fn task_waits(&self, state: HealthState) -> Option<String> {
+        // A task that the swarm holds back for a moment explains nothing, until that has lasted too long.
+        let with_held = state == HealthState::Pending && self.is_stuck();
+        let held = self.tasks.iter().filter(|task| with_held && is_awaited(task));
+        let waiting = self.due().chain(held).filter(|task| !self.is_running(task) && !task.state.is_over());
         let task = waiting.max_by_key(|task| (!task.error.is_empty(), task.created))?;
         if !task.error.is_empty() {
             return Some(task.error.to_string());
         }
         let word = match task.state {
+            TaskState::New if self.service.needs_addresses() => "not scheduled yet: it has no network address",
+            TaskState::Ready if task.desired == TaskState::Ready => {
+                "assigned to a node; waits for the old task to stop, or for the restart delay"
+            }
             TaskState::Preparing => "the node pulls or prepares the image",
             TaskState::Starting => "the container starts, or its health check has not passed yet",
             TaskState::Ready | TaskState::Assigned | TaskState::Accepted => "assigned to a node, not started yet",

@@ -10,6 +10,7 @@ mod health;
 mod node_names;
 mod placement;
 mod revisions;
+mod servers;
 mod spec_difference;
 mod spec_names;
 mod task;
@@ -26,7 +27,7 @@ pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, UPDAT
 pub(crate) use editable_fields::{PLATFORMS, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
-pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
+pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, STUCK, TaskError};
 pub(crate) use health::{TroubleStart, assess, has_crashed, trouble_start};
 pub(crate) use node_names::NodeNames;
 pub use placement::{
@@ -34,6 +35,7 @@ pub use placement::{
     TaskNeeds, candidates,
 };
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
+pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
 pub use spec_names::{NameList, SpecNames};
 pub use task::{RestartLimit, Task};
@@ -140,6 +142,8 @@ pub struct UpdatePolicy {
     pub parallelism: u64,
     /// The delay between batches.
     pub delay: Duration,
+    /// The delay between the batches of a rollback by the engine (`RollbackConfig`).
+    pub rollback_delay: Duration,
     /// The action when a new task fails.
     pub on_failure: FailureAction,
     /// The period after its start in which the failure of a new task counts.
@@ -160,6 +164,7 @@ impl Default for UpdatePolicy {
         Self {
             parallelism: 1,
             delay: Duration::ZERO,
+            rollback_delay: Duration::ZERO,
             on_failure: FailureAction::Pause,
             monitor: Duration::from_secs(5),
             max_failure_ratio: 0.0,
@@ -283,6 +288,8 @@ pub struct Service {
     pub health_start: Option<Duration>,
     /// Set when the spec turns off the health check of the image.
     pub disables_health_check: bool,
+    /// What the spec says about the health check.
+    pub health_check: HealthCheck,
     /// Set when the service uses host ports, or writable binds or volumes, so that two of its
     /// tasks would conflict on one node.
     pub exclusive: bool,
@@ -315,6 +322,16 @@ impl Service {
     /// Returns the value of a service label; `None` if it is not set.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.labels.get(key).map(String::as_str)
+    }
+
+    /// Returns whether its tasks need addresses in a network, the ingress network included.
+    pub(crate) fn needs_addresses(&self) -> bool {
+        !self.names.networks.is_empty() || self.uses_ingress()
+    }
+
+    /// Returns whether it publishes a port through the routing mesh.
+    pub(crate) fn uses_ingress(&self) -> bool {
+        self.names.ports.iter().any(|port| !port.ends_with("(host)"))
     }
 
     /// Returns whether it has another spec than in an earlier reading. The engine also writes it on its own.

@@ -57,6 +57,11 @@ pub struct Task {
 }
 
 impl Task {
+    /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.
+    pub(crate) fn lifetime(&self) -> Duration {
+        self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()
+    }
+
     /// Returns what tasks have in common that replace each other: a service, and a slot or, without one, a node.
     pub fn series(&self) -> (&str, Option<u64>, Option<&str>) {
         (&self.service, self.slot, self.node.as_deref().filter(|_| self.slot.is_none()))

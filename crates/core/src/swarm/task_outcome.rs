@@ -2,10 +2,45 @@
 
 use super::{Task, TaskState};
 
-/// Returns whether the registry's answer about the image can explain an error.
+/// Parts of the errors of failed pulls, in lower case. Up to Docker 29.5 a task has only the first; later engines pass on the
+/// pull's own error, whose words depend on the image store and on the registry.
+const FAILED_PULL: [&str; 27] = [
+    "no such image",
+    "manifest unknown",
+    "not found: manifest",
+    "name unknown",
+    "unknown blob",
+    "no matching manifest",
+    "no match for platform",
+    "pull access denied",
+    "no basic auth credentials",
+    "authentication required",
+    "unauthorized:",
+    "requested access to the resource is denied",
+    "authorization token has expired",
+    "toomanyrequests",
+    "pull rate limit",
+    "error from registry",
+    "received unexpected http status",
+    "error parsing http",
+    "failed to resolve reference",
+    "failed to authorize",
+    "failed to pull",
+    "error pulling image",
+    "httpreadseeker",
+    "failed to register layer",
+    "failed to extract layer",
+    "layer verification failed",
+    "download failed after",
+];
+
+/// Returns whether an error says that a node could not get an image, so that the registry's answer can explain it.
 pub fn is_about_image(error: &str) -> bool {
     let lower = error.to_lowercase();
-    ["no such image", "manifest unknown", "pull access denied", "not found: manifest"].iter().any(|e| lower.contains(e))
+    // A request to a registry or its token service that failed: `Get "https://r.example/v2/": dial tcp …`.
+    let is_request = lower.contains("\"http") && ["/v2/", "scope=repository"].iter().any(|part| lower.contains(part));
+    let is_denied = lower.starts_with("denied:") || lower.contains(": denied:");
+    is_request || is_denied || FAILED_PULL.iter().any(|part| lower.contains(part))
 }
 
 impl Task {
@@ -40,7 +75,7 @@ impl Task {
     /// Returns whether its node could not get its image: it may be missing, or its registry may not have answered. That says
     /// nothing about how the image runs.
     pub(crate) fn lacked_its_image(&self) -> bool {
-        self.state == TaskState::Rejected && self.error.starts_with("No such image")
+        self.state == TaskState::Rejected && is_about_image(&self.error)
     }
 
     /// Returns whether its node is known to be why it failed: it never started a container of the image, or another program has
@@ -61,5 +96,33 @@ impl Task {
     /// that the container ran.
     pub(crate) fn had_its_image(&self) -> bool {
         matches!(self.state, TaskState::Ready | TaskState::Starting | TaskState::Running) || self.exit_code.is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_pull_is_known_in_the_words_of_each_engine() {
+        for error in [
+            "No such image: r.example/app:9",
+            "manifest for r.example/app:9 not found: manifest unknown: manifest unknown",
+            r#"Head "http://r.example/v2/app/manifests/1": no basic auth credentials"#,
+            r#"Get "https://r.example/v2/": dial tcp 10.0.0.1:443: connect: connection refused"#,
+            r#"failed to resolve reference "r.example/app:9": r.example/app:9: not found"#,
+            "toomanyrequests: You have reached your unauthenticated pull rate limit",
+            "denied: Your authorization token has expired. Reauthenticate and try again.",
+            "no matching manifest for linux/amd64 in the manifest list entries",
+        ] {
+            assert!(is_about_image(error), "{error}");
+        }
+        for error in [
+            r#"invalid mount config for type "bind": bind source path does not exist: /srv/v2/data"#,
+            r#"starting container failed: exec: "/app": permission denied: unknown"#,
+            "no command specified",
+        ] {
+            assert!(!is_about_image(error), "{error}");
+        }
     }
 }

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeSet, HashSet};
 use std::ops::{Bound, RangeInclusive};
+use std::time::Duration;
 
 use super::World;
-use crate::swarm::{GroupKey, Health, HealthState, Task, assess};
+use crate::swarm::{GroupKey, Health, HealthState, STUCK, Task, assess};
 use crate::time::Time;
 
 /// The number of services that are assessed in a second only because it passes.
@@ -13,6 +14,17 @@ const PER_SECOND: usize = 500;
 const AT_ONCE: RangeInclusive<usize> = 50..=150;
 
 impl World {
+    /// Returns the world with another time after which a service that waits needs attention.
+    #[must_use]
+    pub fn with_stuck_time(mut self, stuck: Duration) -> Self {
+        self.health.stuck = Some(stuck);
+        if let Some(now) = self.heard {
+            let all: Vec<String> = self.services.keys().cloned().collect();
+            self.judge_all(&all, now);
+        }
+        self
+    }
+
     /// Assesses services that were read anew, and those whose health changes as time passes; returns the groups of the former, and
     /// of the latter where it did.
     pub(super) fn judge_all(&mut self, touched: &[String], now: Time) -> BTreeSet<GroupKey> {
@@ -32,7 +44,7 @@ impl World {
     fn judge(&mut self, id: &str, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
         let tasks = self.tasks.get(id).map_or(&[][..], |known| &known.tasks);
-        let mut health = assess(service, tasks, &self.nodes, now);
+        let mut health = assess(service, tasks, &self.nodes, now, self.health.stuck.unwrap_or(STUCK));
         if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
             crashes.last_hour = count;
         }
@@ -71,6 +83,7 @@ impl World {
         }
         let is_timed = |health: &Health| {
             health.state.is_loop()
+                || health.waits.is_some()
                 || matches!(health.state, HealthState::Updating | HealthState::Starting)
                 || health.error.is_some()
                 || health.restarted.is_some()

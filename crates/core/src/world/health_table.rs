@@ -1,6 +1,7 @@
 //! The health of all services, with the totals that a console asks for with each frame.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
 
 use super::World;
 use crate::swarm::{GroupKey, Health, HealthState, Service, is_about_image};
@@ -17,6 +18,8 @@ pub(super) struct HealthTable {
     failing: BTreeSet<String>,
     /// The number of missing services of each group; one without any is left out.
     missing: BTreeMap<GroupKey, usize>,
+    /// The time after which a wait needs attention; `None` for the default.
+    pub(super) stuck: Option<Duration>,
 }
 
 fn failed_image(health: &Health) -> Option<&str> {

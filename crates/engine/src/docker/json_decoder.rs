@@ -23,8 +23,8 @@ use pinnace_core::image::Platform;
 use pinnace_core::sanitize::clean;
 use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::{
-    Availability, FailureAction, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role, Service,
-    ServiceMode, SpecDifference, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
+    Availability, FailureAction, HealthCheck, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role,
+    Service, ServiceMode, SpecDifference, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
 };
 use pinnace_core::time::Time;
 pub(super) use task_decoder::TaskDecoder;
@@ -182,6 +182,7 @@ impl ServiceJson<'_> {
             stop_grace: nanos(&spec, "/TaskTemplate/ContainerSpec/StopGracePeriod").unwrap_or(Duration::from_secs(10)),
             health_start: health_start(&spec),
             disables_health_check: disables_health_check(&spec),
+            health_check: health_check(&spec),
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
             storage: writable(&spec)
                 .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
@@ -238,8 +239,9 @@ fn mode(spec: &Value) -> ServiceMode {
 /// Reads the update policy. The engine replaces an absent or zero `Monitor` by its default; a `Parallelism` of 0
 /// means all tasks at once.
 fn policy(spec: &Value) -> UpdatePolicy {
+    let rollback_delay = nanos(spec, "/RollbackConfig/Delay").unwrap_or_default();
     let Some(config) = spec.get("UpdateConfig").filter(|config| config.is_object()) else {
-        return UpdatePolicy::default();
+        return UpdatePolicy { rollback_delay, ..UpdatePolicy::default() };
     };
     UpdatePolicy {
         parallelism: number(config, "/Parallelism").unwrap_or(0),
@@ -248,6 +250,7 @@ fn policy(spec: &Value) -> UpdatePolicy {
         monitor: nanos(config, "/Monitor")
             .filter(|monitor| !monitor.is_zero())
             .unwrap_or_else(|| UpdatePolicy::default().monitor),
+        rollback_delay,
         max_failure_ratio: config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0),
         start_first: text(config, "/Order") == "start-first",
         rolls_back_start_first: text(spec, "/RollbackConfig/Order") == "start-first",
@@ -262,6 +265,19 @@ fn health_start(spec: &Value) -> Option<Duration> {
 
 fn disables_health_check(spec: &Value) -> bool {
     list(spec, "/TaskTemplate/ContainerSpec/Healthcheck/Test").first().and_then(Value::as_str) == Some("NONE")
+}
+
+fn health_check(spec: &Value) -> HealthCheck {
+    let Some(check) = member(spec, "/TaskTemplate/ContainerSpec/Healthcheck").filter(|check| check.is_object()) else {
+        return HealthCheck::Inherited;
+    };
+    if disables_health_check(spec) {
+        return HealthCheck::Disabled;
+    }
+    // Zero stands for the engine's default.
+    let interval = nanos(check, "/Interval").filter(|interval| !interval.is_zero()).unwrap_or(Duration::from_secs(30));
+    let retries = number(check, "/Retries").filter(|retries| *retries > 0).unwrap_or(3);
+    HealthCheck::Defined { fails_after: interval.saturating_mul(u32::try_from(retries).unwrap_or(u32::MAX)) }
 }
 
 /// Returns whether the service publishes ports on its host.

@@ -92,7 +92,6 @@ impl World {
 
     fn prepared(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
-        let image = task.spec.image.clone();
         let missing = task
             .spec
             .container("Mounts")
@@ -108,7 +107,7 @@ impl World {
                 self.interrupted_starts -= 1;
                 Some("failed to read config content: Canceled: context canceled".to_owned())
             }
-            (PullResult::Not, _) => Some(format!("No such image: {image}")),
+            (PullResult::Not(error), _) => Some(error),
             (PullResult::Has(_), Some(source)) => {
                 Some(format!("invalid mount config for type \"bind\": bind source path does not exist: {source}"))
             }
@@ -168,6 +167,12 @@ impl World {
             return;
         }
         if behaviour == Behaviour::Unhealthy && Self::has_health_check(task) {
+            // The engine names the health check only beside an exit code other than 0.
+            if task.spec.stop_signal() == "SIGTERM" {
+                self.exits(id, 0);
+                self.set_state(id, TaskState::Complete, "finished", "");
+                return;
+            }
             self.exits(id, 137);
             let err = "task: non-zero exit (137): dockerexec: unhealthy container";
             self.set_state(id, TaskState::Failed, "starting", err);

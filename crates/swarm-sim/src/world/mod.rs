@@ -142,6 +142,8 @@ pub struct World {
     /// How many of the next tasks are rejected because their node breaks off their start, as engine 28.5 does with the
     /// containerd image store when a task is updated while it is prepared.
     pub interrupted_starts: u32,
+    /// The number of tasks for which a network has addresses, by its name; other networks have enough.
+    pub addresses: BTreeMap<String, usize>,
     /// Id of the swarm.
     pub swarm: Id,
     now: Nanos,
@@ -182,6 +184,7 @@ impl World {
             engine_sees: BTreeMap::new(),
             documents: BTreeMap::new(),
             interrupted_starts: 0,
+            addresses: BTreeMap::new(),
             swarm,
             now,
             index: 10,

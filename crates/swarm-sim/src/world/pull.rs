@@ -16,8 +16,8 @@ use super::spec::runs;
 pub(super) enum PullResult {
     /// The node has the image with this digest.
     Has(Arc<str>),
-    /// The pull failed; the reason is only in the node's daemon log.
-    Not,
+    /// The pull failed; the task's error.
+    Not(String),
 }
 
 /// The reason why a registry lookup failed.
@@ -99,16 +99,20 @@ impl World {
 
     /// Pulls a task's image to its node, or finds that the node has it.
     pub(super) fn pull(&mut self, id: &Id) -> PullResult {
-        let Some(task) = self.tasks.get(id) else { return PullResult::Not };
-        let Some(named) = task.spec.named.clone() else { return PullResult::Not };
-        let Some(node) = task.node.clone() else { return PullResult::Not };
+        let Some(task) = self.tasks.get(id) else { return PullResult::Not(String::new()) };
+        let no_image = format!("No such image: {}", task.spec.image);
+        let (Some(named), Some(node)) = (task.spec.named.clone(), task.node.clone()) else {
+            return PullResult::Not(no_image);
+        };
         let key = named.to_string();
         let held = self.nodes.get(&node).and_then(|node| node.images.get(&key)).cloned();
         if let (Some(held), true) = (&held, named.digest.is_some()) {
             return PullResult::Has(Arc::clone(held));
         }
         let own = self.nodes.get(&node).map(|node| node.architecture.clone()).unwrap_or_default();
-        let found = self.look(&named, task.spec.auth.as_deref()).ok().filter(|manifest| {
+        let looked = self.look(&named, task.spec.auth.as_deref());
+        let error = self.pull_error(&named, looked.as_ref().err()).unwrap_or(no_image);
+        let found = looked.ok().filter(|manifest| {
             // The platform of a single manifest is not checked; an index must list the node's platform.
             manifest.platforms.as_ref().is_some_and(|platforms| platforms.len() == 1 && manifest.runs_on.len() == 1)
                 && !manifest.media_type.contains("index")
@@ -125,8 +129,35 @@ impl World {
             }
             // If the registry fails, the node silently runs the image that it still has under that tag.
             (None, Some(held)) => PullResult::Has(held),
-            (None, None) => PullResult::Not,
+            (None, None) => PullResult::Not(error),
         }
+    }
+
+    /// Returns the pull's own error, if this release puts it into the task: from 29.7 always, in 29.6 that of a refused login.
+    /// The words are those of the containerd image store. Without a `failure`, the image lacks the node's platform.
+    fn pull_error(&self, named: &ImageReference, failure: Option<&PullError>) -> Option<String> {
+        let mut numbers = self.engine.version.split('.').map(|number| number.parse::<u32>().unwrap_or(0));
+        let release = (numbers.next()?, numbers.next()?);
+        let is_login = matches!(failure, Some(PullError::NoLogin | PullError::WrongLogin));
+        if release < (29, if is_login { 6 } else { 7 }) {
+            return None;
+        }
+        let Some(failure) = failure else {
+            return Some(
+                "no matching manifest in the manifest list entries: no match for platform in manifest".to_owned(),
+            );
+        };
+        let at = named.digest.as_deref().or(named.tag.as_deref()).unwrap_or("latest");
+        let url = format!("https://{}/v2/{}/manifests/{at}", named.host, named.repository);
+        let why = match failure {
+            PullError::NotFound => format!("{named}: not found"),
+            PullError::NoLogin => "pull access denied, repository does not exist or may require authorization: \
+                                   authorization failed: no basic auth credentials"
+                .to_owned(),
+            PullError::WrongLogin => format!("unexpected status from HEAD request to {url}: 401 Unauthorized"),
+            PullError::Unreachable(why) => format!("failed to do request: Head \"{url}\": {why}"),
+        };
+        Some(format!("failed to resolve reference \"{named}\": {why}"))
     }
 
     /// Removes an image from all nodes, as a prune on a full disk does. Running tasks are not affected.

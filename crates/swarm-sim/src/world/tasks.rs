@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::model::{Id, MILLI, Task, TaskSlot, TaskState};
+use serde_json::Value;
+
+use super::model::{Id, MILLI, SECOND, Task, TaskSlot, TaskState};
 use super::{PendingEvent, Timer, World};
 
 /// Number of tasks kept per slot.
@@ -104,11 +106,30 @@ impl World {
 
     /// Moves a task to `pending` once its networks are allocated; it then waits for the scheduler.
     pub(super) fn allocate_task(&mut self, id: &Id) {
-        if self.tasks.get(id).is_some_and(|task| task.state == TaskState::New) {
-            self.set_state(id, TaskState::Pending, "pending task scheduling", "");
-            self.waiting.insert(Id::clone(id));
-            self.schedule_soon();
+        let Some(task) = self.tasks.get(id).filter(|task| task.state == TaskState::New) else { return };
+        if self.lacks_an_address(task) {
+            // The task stays `new`, without an error.
+            if task.is_wanted() {
+                self.plant(5 * SECOND, Timer::AllocateTask(Id::clone(id)));
+            }
+            return;
         }
+        self.set_state(id, TaskState::Pending, "pending task scheduling", "");
+        self.waiting.insert(Id::clone(id));
+        self.schedule_soon();
+    }
+
+    /// Returns true if other tasks have all addresses of one of a task's networks.
+    fn lacks_an_address(&self, task: &Task) -> bool {
+        let joins = |task: &Task, id: &str| {
+            let networks = task.spec.value.pointer("/TaskTemplate/Networks").and_then(Value::as_array);
+            networks.into_iter().flatten().any(|network| network["Target"] == id)
+        };
+        self.networks.values().any(|network| {
+            let holds = |other: &&Task| other.state > TaskState::New && other.is_alive() && joins(other, &network.id);
+            let is_full = |most: &usize| self.tasks.values().filter(holds).count() >= *most;
+            self.addresses.get(&network.name).is_some_and(is_full) && joins(task, &network.id)
+        })
     }
 
     /// Notifies all observers of a task: restart supervisor, jobs, rollout, scheduler and agent.

@@ -106,6 +106,7 @@ impl One {
             restart_delay: Duration::from_secs(5),
             stop_grace: Duration::from_secs(10),
             health_start: None,
+            health_check: pinnace_core::swarm::HealthCheck::Inherited,
             exclusive: false,
             storage: Vec::new(),
             names: Box::default(),

@@ -18,7 +18,9 @@ impl HealthInput<'_> {
             return self.service.running.unwrap_or(0).saturating_sub(lost.count() as u64);
         }
         if self.tasks.is_empty() {
-            return self.service.running.unwrap_or(0);
+            // The engine counts tasks that it is stopping.
+            let wants_none = self.service.mode == ServiceMode::Global && self.service.desired == Some(0);
+            return if wants_none { 0 } else { self.service.running.unwrap_or(0) };
         }
         self.wanted().filter(|task| self.is_running(task)).count() as u64
     }
@@ -64,7 +66,8 @@ impl HealthInput<'_> {
     /// Returns whether the newest task of a node ended on its own and has no successor, although the node may run one.
     fn is_given_up(&self, newest: &Task) -> bool {
         let node = newest.node.as_ref().and_then(|id| self.nodes.get(id)).filter(|node| node.takes_tasks());
-        let has_ended = newest.state.is_failure() || has_crashed(self.service, newest);
+        let has_ended =
+            newest.state.is_failure() || has_crashed(self.service, newest) || self.server_sign(newest).is_some();
         has_ended && self.is_current(newest) && !candidates(self.service, node.into_iter()).is_empty()
     }
 }

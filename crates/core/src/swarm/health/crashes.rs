@@ -9,7 +9,7 @@ use super::{HealthInput, LOOP_WINDOW};
 use crate::shared_code::SharedSort as _;
 use crate::size::memory;
 use crate::swarm::task_slots::TaskSlotKey;
-use crate::swarm::{EditableFields, RestartCondition, Service, Task, TaskState};
+use crate::swarm::{EditableFields, HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::time::{Time, span};
 
 /// The newest crashes of a service: tasks with its present image and template that ended on their own, although the
@@ -30,6 +30,8 @@ pub struct CrashSeries {
     pub error: String,
     /// The memory limit of each task in bytes; `None` for none.
     pub memory_limit: Option<u64>,
+    /// The health check, as far as it can explain the newest end.
+    pub health_check: HealthCheck,
     /// The crashes in the last hour, whatever image and template the tasks had.
     pub last_hour: CrashCount,
 }
@@ -63,6 +65,7 @@ impl CrashSeries {
         let cause = match self.error.as_str() {
             error if error.contains("unhealthy") => ", health check failed".to_owned(),
             error if error.contains("OOM") => ", out of memory".to_owned(),
+            _ if self.may_be_unhealthy() => ", exit 0: health check?".to_owned(),
             _ => self.exit(),
         };
         format!("{}{cause}", self.counted())
@@ -71,6 +74,12 @@ impl CrashSeries {
     /// Returns whether all of these tasks ended with exit code 0.
     pub(crate) fn is_without_failure(&self) -> bool {
         self.exits.iter().all(|exit| *exit == 0) && !self.exits.is_empty()
+    }
+
+    /// Returns whether the spec's health check can explain exit code 0. The engine reports no error for a container that it
+    /// stopped as unhealthy, if the program obeys with exit code 0.
+    fn may_be_unhealthy(&self) -> bool {
+        self.is_without_failure() && matches!(self.health_check, HealthCheck::Defined { .. })
     }
 
     fn counted(&self) -> String {
@@ -89,13 +98,16 @@ impl CrashSeries {
         if exits.is_empty() { String::new() } else { format!(", exit {}", exits.join(" or ")) }
     }
 
-    /// Explains exit code 137, the end of a killed program; `None` for other ends.
+    /// Explains the end of a program that was killed, or may have been stopped; `None` for other ends.
     ///
     /// The engine kills a container that exceeds its memory limit, and one that does not stop in time. Only the error
     /// says which, and only sometimes: `container init was OOM-killed` (runc).
     pub fn explain(&self) -> Option<String> {
         if self.error.contains("unhealthy") {
             return Some("stopped because its health check failed".to_owned());
+        }
+        if self.may_be_unhealthy() {
+            return Some("its health check may have stopped it".to_owned());
         }
         let limit = self.memory_limit.map_or("no memory limit".to_owned(), |limit| format!("limit {}", memory(limit)));
         if self.error.contains("OOM") {
@@ -113,7 +125,9 @@ impl CrashSeries {
 
     /// Describes everything that is known of the series.
     pub fn describe_all(&self) -> String {
-        let explained = self.explain().map(|text| format!(": {text}")).unwrap_or_default();
+        let of_image = self.is_without_failure() && self.health_check == HealthCheck::Inherited;
+        let of_image = of_image.then(|| "it ended, or a health check of its image stopped it".to_owned());
+        let explained = self.explain().or(of_image).map(|text| format!(": {text}")).unwrap_or_default();
         let hour = self.describe_hour().map(|text| format!(" · {text}")).unwrap_or_default();
         format!("{}{explained}{hour}", self.describe())
     }
@@ -199,6 +213,7 @@ impl HealthInput<'_> {
             exits,
             error: newest.error.to_string(),
             memory_limit: self.service.memory_limit,
+            health_check: self.service.health_check.at_end_of(newest),
             last_hour: CrashCount { count, is_complete: false },
         })
     }
@@ -208,7 +223,7 @@ impl HealthInput<'_> {
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::{Health, assess};
+    use crate::swarm::{Health, STUCK, assess};
 
     /// Returns the health of a service whose tasks ended so many seconds ago, each with its slot and exit code. Each task
     /// was created 20 s before its end; a new one starts.
@@ -223,7 +238,7 @@ mod tests {
         };
         let mut tasks: Vec<Task> = ends.iter().enumerate().map(end).collect();
         tasks.push(sample::task("new", service, "a", TaskState::Starting, 1));
-        assess(service, &tasks, &BTreeMap::new(), sample::NOW)
+        assess(service, &tasks, &BTreeMap::new(), sample::NOW, STUCK)
     }
 
     #[test]
@@ -279,7 +294,7 @@ mod tests {
         };
         let crash = |nth| ended(nth, &service, TaskState::Failed);
         let tasks = [crash(1), crash(2), ended(4, &good, TaskState::Shutdown), crash(8), crash(9)];
-        let crashes = assess(&service, &tasks, &BTreeMap::new(), sample::NOW).crashes.unwrap();
+        let crashes = assess(&service, &tasks, &BTreeMap::new(), sample::NOW, STUCK).crashes.unwrap();
         assert_eq!((crashes.count, crashes.every.map(|every| every.as_secs())), (2, Some(10)));
     }
 
@@ -293,7 +308,7 @@ mod tests {
         };
         let template = Task { rest: Some(crate::swarm::UntouchedHash("other".into()).into()), ..crash(&service, 30) };
         let tasks = [crash(&before, 50), template, crash(&service, 10)];
-        let health = assess(&service, &tasks, &BTreeMap::new(), sample::NOW);
+        let health = assess(&service, &tasks, &BTreeMap::new(), sample::NOW, STUCK);
         assert_eq!(health.crashes.unwrap().count, 1);
     }
 
@@ -311,6 +326,7 @@ mod tests {
             let crashes = CrashSeries {
                 count: 4,
                 places: 1,
+                health_check: HealthCheck::Inherited,
                 within: Duration::from_secs(60),
                 every: None,
                 exits: [exit].into(),

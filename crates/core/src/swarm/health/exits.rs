@@ -2,7 +2,7 @@
 
 use super::crashes::has_crashed;
 use super::{HealthInput, HealthState, RECOVERED, STALLED, TaskError};
-use crate::swarm::{Task, TaskState};
+use crate::swarm::{RestartCondition, Task, TaskState};
 use crate::time::span;
 
 impl HealthInput<'_> {
@@ -25,6 +25,25 @@ impl HealthInput<'_> {
     /// Returns whether a task ended with exit code 0, although it should have run on.
     fn has_exited(&self, task: &Task) -> bool {
         task.state == TaskState::Complete && has_crashed(self.service, task)
+    }
+
+    /// Returns why a task that ended with exit code 0, and that the restart condition leaves at that, is taken for a server's.
+    pub(super) fn server_sign(&self, task: &Task) -> Option<String> {
+        let stays_down = task.state == TaskState::Complete && self.service.restart != RestartCondition::Any;
+        stays_down.then(|| self.service.server_sign(task, self.tasks)).flatten()
+    }
+
+    /// Describes the end of a server's task that the swarm takes for a success, and so does not replace.
+    pub(super) fn ended_server(&self) -> Option<TaskError> {
+        let ended = self.newest_per_slot().filter_map(|task| Some((task, self.server_sign(task)?)));
+        let (task, sign) = ended.max_by_key(|(task, _)| task.since)?;
+        let condition = &self.service.restart;
+        Some(TaskError {
+            text: format!("ended with exit code 0, and is not restarted (restart condition {condition}); {sign}"),
+            node: task.node.clone(),
+            at: task.since,
+            image: task.image.to_string(),
+        })
     }
 
     /// Returns why the swarm no longer starts a task that ended with exit code 0: the engine has no error for that.
@@ -71,7 +90,7 @@ mod tests {
 
     use super::*;
     use crate::sample;
-    use crate::swarm::{Health, RestartLimit, Service, ServiceMode, assess};
+    use crate::swarm::{Health, RestartLimit, STUCK, Service, ServiceMode, assess};
     use crate::time::Time;
 
     /// Returns a task that ran for so many seconds, and ended with exit code 0 so many seconds ago.
@@ -85,7 +104,7 @@ mod tests {
     }
 
     fn health(service: &Service, tasks: &[Task]) -> Health {
-        assess(service, tasks, &BTreeMap::from([("a-id".to_owned(), sample::node("a"))]), sample::NOW)
+        assess(service, tasks, &BTreeMap::from([("a-id".to_owned(), sample::node("a"))]), sample::NOW, STUCK)
     }
 
     #[test]

@@ -28,7 +28,7 @@ impl HealthInput<'_> {
             tasks.iter().copied().take(lost)
         });
         let tasks: Vec<Task> = since_loss.filter(|task| !self.on_down_node(task)).cloned().collect();
-        let rest = HealthInput::new(self.service, &tasks, self.nodes, self.now);
+        let rest = HealthInput::new(self.service, &tasks, self.nodes, self.now, self.stuck);
         rest.loops(false).or_else(|| rest.newest_ended_badly().then_some(HealthState::Failing))
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::sample;
-use crate::swarm::{HealthState, Service, ServiceMode, assess};
+use crate::swarm::{HealthState, STUCK, Service, ServiceMode, assess};
 
 #[test]
 fn a_task_that_is_replaced_beside_others_is_trouble_only_if_that_takes_long() {
@@ -32,9 +32,13 @@ fn a_task_that_is_replaced_beside_others_is_trouble_only_if_that_takes_long() {
         // The list of running tasks arrives before the history that says since when one is missing.
         (vec![up], HealthState::Starting, None),
     ] {
-        let health = assess(&two, &tasks, &nodes, sample::NOW);
+        let health = assess(&two, &tasks, &nodes, sample::NOW, STUCK);
         let since = health.since.map(|since| sample::NOW.since(since).as_secs());
         assert_eq!((health.state, since), (state, seconds), "{tasks:#?}");
     }
-    assert_eq!(assess(&two, &[done(5), next(5)], &nodes, sample::NOW).state, HealthState::Restarting, "none runs");
+    assert_eq!(
+        assess(&two, &[done(5), next(5)], &nodes, sample::NOW, STUCK).state,
+        HealthState::Restarting,
+        "none runs"
+    );
 }

@@ -8,7 +8,7 @@ use crate::swarm::{Availability, NodeState, UpdateStatus};
 
 fn judge(service: &Service, tasks: &[Task], nodes: &[Node]) -> HealthState {
     let nodes = nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
-    assess(service, tasks, &nodes, sample::NOW).state
+    assess(service, tasks, &nodes, sample::NOW, STUCK).state
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn words_of_a_service() {
     fetching.created = Some(Time(sample::NOW.0 - 1000));
     assert_eq!(judge(&service, &[rejected.clone(), fetching], std::slice::from_ref(&node)), HealthState::Failing);
     let nodes = BTreeMap::from([(node.id.clone(), node)]);
-    let now = assess(&service, &[rejected.clone(), up], &nodes, sample::NOW);
+    let now = assess(&service, &[rejected.clone(), up], &nodes, sample::NOW, STUCK);
     assert_eq!((now.state, now.restarted), (HealthState::Ok, rejected.since), "well again, and that is told");
 }
 
@@ -43,7 +43,7 @@ fn a_rollback_that_a_client_requested_is_not_the_engines() {
     for (previous, by_engine) in [(None, true), (Some(sample::places("reg/web:2")), false)] {
         let update = Some(update(UpdateState::RollbackCompleted));
         let service = Service { previous, update, ..sample::service("web", "reg/web:1") };
-        assert_eq!(assess(&service, &[], &BTreeMap::new(), sample::NOW).engine_rolled_back, by_engine);
+        assert_eq!(assess(&service, &[], &BTreeMap::new(), sample::NOW, STUCK).engine_rolled_back, by_engine);
     }
 }
 
@@ -144,7 +144,7 @@ fn what_ends_soon_after_each_start_is_not_ok_while_it_is_up() {
 /// The health of a service `web` of image 2 whose only slot has these tasks, beside the nodes `a` and `b`.
 fn of_tasks(tasks: &[Task], nodes: &[Node]) -> Health {
     let nodes = nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
-    assess(&sample::service("web", "reg/web:2"), tasks, &nodes, sample::NOW)
+    assess(&sample::service("web", "reg/web:2"), tasks, &nodes, sample::NOW, STUCK)
 }
 
 fn ended(id: &str, image: &str, node: &str, state: TaskState, ago: i64, error: &str) -> Task {
@@ -224,11 +224,11 @@ fn a_global_service_whose_tasks_wait_for_their_restart_wants_them() {
     };
     let next = Task { desired: TaskState::Ready, ..sample::task("2", &service, "a", TaskState::Ready, 1) };
     let nodes = BTreeMap::from([("a-id".to_owned(), sample::node("a"))]);
-    let given_up = assess(&service, std::slice::from_ref(&failed), &nodes, sample::NOW);
+    let given_up = assess(&service, std::slice::from_ref(&failed), &nodes, sample::NOW, STUCK);
     assert_eq!((given_up.state, given_up.running, given_up.desired), (HealthState::Failing, 0, 1), "no more tries");
-    let now = assess(&service, &[failed, next], &nodes, sample::NOW);
+    let now = assess(&service, &[failed, next], &nodes, sample::NOW, STUCK);
     assert_eq!((now.state, now.running, now.desired), (HealthState::Failing, 0, 1));
-    assert_eq!(judge(&service, &[], &[]), HealthState::Ok, "no node fits, so nothing is wanted");
+    assert_eq!(judge(&service, &[], &[]), HealthState::Ok, "the nodes are not known yet");
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn a_job_is_well_while_it_runs_and_not_once_a_task_failed() {
         (job(ServiceMode::GlobalJob, 0, 0, 1), vec![done], HealthState::Finished, (0, 0)),
         (job(ServiceMode::GlobalJob, 0, 0, 1), vec![failed], HealthState::Failing, (0, 0)),
     ] {
-        let now = assess(&service, &tasks, &BTreeMap::from([("a".to_owned(), sample::node("a"))]), sample::NOW);
+        let now = assess(&service, &tasks, &BTreeMap::from([("a".to_owned(), sample::node("a"))]), sample::NOW, STUCK);
         assert_eq!((now.state, (now.running, now.desired)), (state, counts), "{service:?}");
         assert_eq!(now.fresh, now.running, "no task has another image: {service:?}");
     }
@@ -330,7 +330,7 @@ fn trouble_is_as_old_as_the_tasks_that_make_it() {
         (task("waits", 2, TaskState::Pending, 240), HealthState::Pending, 240),
         (task("up too", 2, TaskState::Running, 5000), HealthState::Ok, 5000),
     ] {
-        let health = assess(&service, &[up.clone(), other], &BTreeMap::new(), sample::NOW);
+        let health = assess(&service, &[up.clone(), other], &BTreeMap::new(), sample::NOW, STUCK);
         assert_eq!(health.state, state);
         assert_eq!(health.since.map(|since| sample::NOW.since(since).as_secs()), Some(seconds));
     }
@@ -339,7 +339,7 @@ fn trouble_is_as_old_as_the_tasks_that_make_it() {
     for (state, since) in [(UpdateState::Updating, (700, false)), (UpdateState::Completed, (60, true))] {
         let started = Some(Time(sample::NOW.0 - 700_000));
         let update = Some(UpdateStatus { state, message: String::new(), started, completed: None });
-        let health = assess(&Service { update, ..service.clone() }, &crashes, &BTreeMap::new(), sample::NOW);
+        let health = assess(&Service { update, ..service.clone() }, &crashes, &BTreeMap::new(), sample::NOW, STUCK);
         assert_eq!((sample::NOW.since(health.since.unwrap()).as_secs(), health.since_is_least), since);
     }
 }
@@ -388,7 +388,7 @@ fn tasks_that_also_fail_on_nodes_that_are_up_are_not_the_lost_nodes_fault() {
         ),
     ] {
         let tasks = [vec![lost.clone(), waits.clone()], others].concat();
-        let health = assess(&service, &tasks, &nodes, sample::NOW);
+        let health = assess(&service, &tasks, &nodes, sample::NOW, STUCK);
         assert_eq!((health.state, health.error.unwrap().text.as_str()), (state, error), "{tasks:#?}");
     }
 }

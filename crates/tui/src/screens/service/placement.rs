@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use pinnace_core::placement_diagnosis::{
     ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy,
-    RemedyAction, diagnose, waiting_tasks,
+    RemedyAction, diagnose, waits_for_placement,
 };
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
@@ -50,9 +50,9 @@ impl PlacementLine {
     }
 }
 
-/// Returns whether a task of a service waits for a node.
+/// Returns whether a service waits for a place to run.
 pub(crate) fn is_pending(world: &World, service: &str) -> bool {
-    waiting_tasks(world, service).next().is_some()
+    waits_for_placement(world, service)
 }
 
 /// Returns the tab on which a service opens: that with the reason, if a task waits for a node.

@@ -18,7 +18,12 @@ pub(crate) fn needed(state: &State, screen: &ServiceState) -> BTreeSet<FactQuery
     let unread = changes.filter(|entry| entry.record.is_none());
     let mut wants: BTreeSet<_> =
         unread.take(RECORDS).map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
-    if let Some(service) = state.world().services.get(&screen.service).filter(|_| screen.tab == ServiceTab::Settings) {
+    if let Some(service) = state
+        .world()
+        .services
+        .get(&screen.service)
+        .filter(|_| matches!(screen.tab, ServiceTab::Settings | ServiceTab::Placement))
+    {
         wants.extend(network_queries(state.world(), service));
     }
     wants

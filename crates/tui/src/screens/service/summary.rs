@@ -12,7 +12,7 @@ use pinnace_core::history::describe_edits;
 use pinnace_core::history::drift;
 use pinnace_core::image::{apart, short};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::swarm::{GroupKey, HealthState, Service};
 
 /// Lists the facts about a service, the most important first.
 pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey, state: &State) -> Vec<SummaryLine> {
@@ -49,7 +49,9 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
             vec![(StyleRole::Text, clean(&short(&changed.from))), (StyleRole::Dim, format!("{when}{}", clean(&other)))],
         );
     }
-    if let Some((label, text)) = rollout(service) {
+    // The engine pauses the update of a one-shot because its task ended.
+    let is_done = service.is_rollout_paused() && cluster.world.state(&service.id) == HealthState::Finished;
+    if let Some((label, text)) = rollout(service).filter(|_| !is_done) {
         pair(label, vec![(StyleRole::Waiting, text)]);
     }
     if let Some(waits) = health.filter(|health| !health.engine_rolled_back).and_then(|health| health.waits.as_ref()) {

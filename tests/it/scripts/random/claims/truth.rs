@@ -157,7 +157,13 @@ impl Standing {
     /// Returns whether a word describes the state.
     fn is(&self, word: &str, now: Nanos) -> bool {
         let (up, wanted) = (self.running(), self.wanted());
-        let lacks = up < wanted;
+        // The engine makes no task of a global service that no node may run.
+        let is_absent = self.mode.starts_with("Global") && up == 0 && self.counts.2 == 0;
+        let lacks = up < wanted || is_absent;
+        let waits = self
+            .tasks
+            .iter()
+            .any(|task| matches!(task.desired, "ready" | "running") && task.state != "running" && !task.is_over());
         match word {
             "ok" => {
                 let job_failed = self.is_job() && self.ended_badly();
@@ -169,7 +175,8 @@ impl Standing {
             "restarting" => self.ended(now, 620).values().any(|ends| *ends >= if lacks { 1 } else { 2 }),
             "node-down" => lacks && self.tasks.iter().any(|task| self.down.contains(&task.node)),
             "paused" => self.phase.is_some_and(|phase| phase.ends_with("paused")),
-            "pending" | "starting" => lacks,
+            "starting" => lacks,
+            "pending" => lacks || waits,
             "updating" => matches!(self.phase, Some("updating" | "rollback_started")),
             "finished" if self.is_job() => up == 0 && self.counts.2 > 0 && !self.ended_badly(),
             "finished" => up == 0 && !self.endless && self.tasks.iter().any(|task| task.state == "complete"),
@@ -324,6 +331,12 @@ impl Truth {
     /// Returns all tasks of a service that ever had an image.
     pub(super) fn lives<'a>(&'a self, service: &'a str, image: &'a str) -> impl Iterator<Item = &'a Life> {
         self.lives.values().filter(move |life| life.service == service && life.image == bare(image))
+    }
+
+    /// Returns when a task of a service last came up; 0 if none did.
+    pub(super) fn last_start(&self, service: &str) -> Nanos {
+        let runs = self.lives.values().filter(|life| life.service == service).filter_map(|life| life.ran);
+        runs.map(|(from, _)| from).max().unwrap_or(0)
     }
 
     /// Returns the longest run of one task with an image in a service.

@@ -329,9 +329,9 @@ pub fn cause(facts: &Facts, error: &str, image: &str) -> Option<String> {
     match facts.image(image) {
         Fact::Unknown => None,
         Fact::Pending => Some(format!("asking {host} …")),
-        Fact::Known { .. } => {
-            Some(format!("{host} has it, but the node could not pull it: check the node's login and network"))
-        }
+        Fact::Known { .. } => Some(format!(
+            "{host} has it, but the node could not pull it: check the service's credentials and the node's network"
+        )),
         Fact::Failed { why, .. } => Some(match why {
             LookupError::NotFound => format!("{}, so no node can pull it", why.sentence(&host, "such image")),
             LookupError::Unreachable(_) => format!("not known: {host} does not answer this machine"),
@@ -347,7 +347,8 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
         marks.push(Badge::Drifted);
     }
     let health = world.health(&service.id);
-    if service.is_rollout_paused() && world.state(&service.id) != HealthState::Paused {
+    // The engine pauses the update of a one-shot because its task ended.
+    if service.is_rollout_paused() && !matches!(world.state(&service.id), HealthState::Paused | HealthState::Finished) {
         marks.push(Badge::Paused);
     }
     if health.is_some_and(|health| health.engine_rolled_back) {
