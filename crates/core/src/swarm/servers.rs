@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use super::task_slots::share_slot;
 use super::{Service, Task, TaskState};
+use crate::image::ImageRef;
+use crate::product::Product;
 use crate::time::span;
 
 /// The run time from which a task is not taken for a one-shot's.
@@ -51,6 +53,11 @@ impl Service {
         if !self.names.ports.is_empty() {
             return Some("it publishes a port".to_owned());
         }
+        // With a command of its own, the image of a server may make a dump or a migration.
+        let image = ImageRef::parse(&ended.image).ok().filter(|_| !self.own_command);
+        if let Some(product) = image.as_ref().and_then(Product::of_image) {
+            return Some(format!("it runs {}", product.name));
+        }
         if ended.lifetime() >= SERVED {
             return Some(format!("it had been up for {}", span(ended.lifetime())));
         }
@@ -93,5 +100,8 @@ mod tests {
             tasks.extend(before.map(|(state, lived)| ended(state, lived, 20)));
             assert_eq!(service.server_sign(&tasks[0], &tasks).is_some(), is_server, "{tasks:#?}");
         }
+        let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
+        assert_eq!(plain.server_sign(&postgres, &[]).as_deref(), Some("it runs PostgreSQL"));
+        assert_eq!(Service { own_command: true, ..plain.clone() }.server_sign(&postgres, &[]), None);
     }
 }
