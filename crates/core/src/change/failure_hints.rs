@@ -48,7 +48,7 @@ pub fn after(why: &str) -> &'static str {
         // The engine reports both as `complete`, without an error.
         (
             "exited with code 0",
-            "either the engine stopped it for a failed health check, or it ended by itself: look at the service's logs, \
+            "either the engine stopped it for a failed health check, or it ended on its own: look at the service's logs, \
              and at the health check of its spec or image",
         ),
         ("bind source path does not exist", "create that folder on the node, or run the service where it exists"),

@@ -79,7 +79,7 @@ const CASES: [Case; 9] = [
     }),
     ("max 1 per node", "has 1", "max replicas per node limit exceed", |setup| {
         setup.web.needs.max_per_node = 1;
-        setup.tasks.push(sample::task("web", &setup.web, "a", TaskState::Running, 60));
+        setup.tasks.push(Task { slot: Some(2), ..sample::task("web", &setup.web, "a", TaskState::Running, 60) });
     }),
 ];
 

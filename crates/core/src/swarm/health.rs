@@ -23,7 +23,7 @@ use crate::time::Time;
 pub(crate) use crashes::has_crashed;
 use crashes::is_current;
 pub use crashes::{CrashCount, CrashSeries};
-pub use stalls::STUCK;
+pub(crate) use stalls::STUCK;
 use stalls::is_awaited;
 pub use state::HealthState;
 pub(crate) use trouble_start::{TroubleStart, trouble_start};

@@ -27,8 +27,8 @@ pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, UPDAT
 pub(crate) use editable_fields::{PLATFORMS, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
-pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, STUCK, TaskError};
-pub(crate) use health::{TroubleStart, assess, has_crashed, trouble_start};
+pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
+pub(crate) use health::{STUCK, TroubleStart, assess, has_crashed, trouble_start};
 pub(crate) use node_names::NodeNames;
 pub use placement::{
     EnginePlugin, HostModePort, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage,

@@ -7,7 +7,7 @@ use crate::swarm::{Task, TaskState};
 use crate::time::{Time, span};
 
 /// The default time that a service may wait without progress before it is stuck.
-pub const STUCK: Duration = Duration::from_secs(120);
+pub(crate) const STUCK: Duration = Duration::from_secs(120);
 
 /// The number of ended tasks in a slot from which the engine may have forgotten earlier ones.
 const KEPT: usize = 4;
