@@ -107,7 +107,9 @@ fn a_change_runs_to_its_end_without_its_output() {
     assert_eq!(machine.replicas(), [Some(2); 2]);
     assert_eq!(machine.run(scale, closed_pipe()), (Some(0), String::new()));
     assert_eq!(machine.replicas(), [Some(1); 2]);
-    let (code, said) = machine.run(&format!("ulimit -f 0; {scale} >log"), Stdio::null());
+    // The log is beyond the limit already, and the journal's files are far below it.
+    File::create(machine.home.path().join("log")).unwrap().set_len(1 << 22).unwrap();
+    let (code, said) = machine.run(&format!("ulimit -f 2048; {scale} >>log"), Stdio::null());
     assert!(code == Some(6) && said.contains("File too large"), "{code:?}: {said}");
     assert_eq!(machine.replicas(), [Some(0); 2]);
 }

@@ -367,7 +367,9 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
         let falls = |text: &str| text.matches("no pin: falls back to manifest 17.9_5").count() == 3;
         desk.wait("what they fall back to", 10, falls).await;
         desk.press(&"ctrl-z ".repeat(20));
-        let done = script.json(&[&["apply", "storefront"], edit, &["--settle", "0"]].concat(), 0).await;
+        // A file that lacks the pin does not name it.
+        let ack: &[&str] = if versions.is_empty() { &[] } else { &["--ack"] };
+        let done = script.json(&[&["apply", "storefront"], edit, ack, &["--settle", "0"]].concat(), 0).await;
         assert_eq!((&done["outcome"], &done["units"]), (&json!("done"), &json!(["done", "done", "done"])));
         assert_eq!(script.listed().await, vec![(manifest, "1/1".to_owned()); 3]);
         assert_eq!(script.ids().await, ids, "updated in place");

@@ -63,7 +63,7 @@ async fn a_signed_number_of_replicas_is_a_difference() {
     for (number, code, tasks, words) in [
         ("+1", 0, 3, "2 replicas → 3 replicas"),
         ("-2", 0, 1, "3 replicas → 1 replica"),
-        ("-2", 2, 1, "whole: cannot remove 2 of 1 replica"),
+        ("-2", 2, 1, "whole: cannot remove 2 of its replicas: it has 1"),
         ("+0", 0, 1, "nothing to do"),
         ("++2", 2, 1, "is not SERVICE=N"),
         ("-+1", 2, 1, "is not SERVICE=N"),
@@ -206,6 +206,18 @@ async fn pins_that_were_not_named_go_only_with_an_acknowledgement() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_rollback_keeps_the_pins_that_later_changes_set() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    run(&operator, &format!("apply shop --pin a={TWO}")).await.exit(0);
+    run(&operator, &format!("apply shop --pin b={TWO}")).await.exit(0);
+    run(&operator, "rollback shop_a --ack").await.exit(0);
+    assert_eq!(runs(&swarm, "shop_a").await, ONE);
+    let shown = run(&operator, "pins shop --json").await.exit(0).json();
+    assert_eq!(shown["pins"], serde_json::json!([{ "key": "pin of b", "image": TWO }]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_mistake_in_a_file_is_an_error_with_its_line() {
     let operator = Swarm::start().at("node-1");
     for (text, words) in [
@@ -214,6 +226,7 @@ async fn a_mistake_in_a_file_is_an_error_with_its_line() {
             "line 1 of the pins: `services` is not a known section\n  hint: did you mean `service`?",
         ),
         (format!("[service.a]\nimage = '{TWO}'\nfloating\n"), "line 3 of the pins: a key without a value"),
+        ("one\ntwo\nthree\nfour\nfive\n".to_owned(), "lines 1, 2, 3 and 2 more of the pins: a key without a value"),
         (format!("[node.a]\nimage = '{TWO}'\n"), "did you mean `[service.a]`?"),
     ] {
         for verb in ["check shop", "apply shop --ack"] {

@@ -1,13 +1,17 @@
 //! Findings about the text of a pin document: what cannot be read, and names that mean no service or one service twice.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{SpannedFinding, first_names, members};
 use crate::finding::{Code, Finding, Severity};
+use crate::name_list::join_names;
 use crate::pins::{self, PinDoc, PinScope};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::world::World;
+
+/// The most lines that a finding names.
+const LINES: usize = 3;
 
 /// Checks the text of a document. `before` is the document in force: its own flaws block no edit of other pins.
 pub(super) fn check(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) -> Vec<SpannedFinding> {
@@ -17,9 +21,16 @@ pub(super) fn check(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &Wor
 fn slips(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     let unknown = before.slips.iter().filter(|slip| slip.code == Code::PinUnknown);
     let in_force: BTreeSet<&str> = unknown.map(|slip| slip.message.as_str()).collect();
+    // Equal mistakes become one finding in a plan, so they share a subject that stays short.
+    let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for slip in &doc.slips {
+        lines.entry(&slip.message).or_default().push(slip.line.to_string());
+    }
     let finding = |slip: &pins::PinError| {
         let severity = if in_force.contains(slip.message.as_str()) { Severity::Warning } else { slip.severity };
-        let subject = format!("line {} of the pins", slip.line);
+        let lines = lines.get(slip.message.as_str()).map_or(&[][..], Vec::as_slice);
+        let noun = if lines.len() == 1 { "line" } else { "lines" };
+        let subject = format!("{noun} {} of the pins", join_names(lines, LINES));
         let finding = Finding::new(severity, slip.code, subject, slip.message.clone()).hint(slip.hint.clone());
         SpannedFinding { key: None, at: slip.at.clone(), finding }
     };

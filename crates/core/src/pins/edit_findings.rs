@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{PinDoc, PinScope, names_of};
 use crate::finding::{Code, Finding, Severity};
 use crate::name_list::join_names;
-use crate::plan::plural;
 use crate::sanitize::clean;
 use crate::swarm::GroupKey;
 use crate::world::World;
@@ -46,7 +45,8 @@ fn cleared(
             }
         }
     }
-    let message = format!("the plan clears {} {}: {}", gone.len(), plural(gone.len(), "pin"), listed(&gone));
+    let noun = if gone.len() == 1 { "pin" } else { "pins" };
+    let message = format!("the plan clears {} {noun}: {}", gone.len(), listed(&gone));
     let hint = "the new pins replace all that are in force: add to them what you want to keep";
     (!gone.is_empty())
         .then(|| Finding::new(Severity::Warning, Code::PinsCleared, group.to_string(), message).hint(hint))

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::SpecEdit;
-use super::value_edit::counted;
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
 use crate::sanitize::clean;
@@ -262,9 +261,9 @@ impl ReplicaTarget {
         let number = u64::from(number.ok_or_else(|| format!("`{}` is not a number of replicas", clean(text)))?);
         Ok(Self::Count(match text.chars().next() {
             Some('+') => now.saturating_add(number),
-            Some('-') => {
-                now.checked_sub(number).ok_or_else(|| format!("cannot remove {number} of {}", counted(now)))?
-            }
+            Some('-') => now
+                .checked_sub(number)
+                .ok_or_else(|| format!("cannot remove {number} of its replicas: it has {now}"))?,
             _ => number,
         }))
     }

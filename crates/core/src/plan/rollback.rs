@@ -350,7 +350,7 @@ impl Planner<'_> {
         for (service, way) in ways {
             if let Some(change) = &way.undoes {
                 let doc = older.entry(change.clone()).or_insert_with(|| self.doc_before(change));
-                for key in [PinScope::Service(service.name.clone()), PinScope::Member(member_of(service))] {
+                for key in pins::keys_of(self.group, service).into_iter().filter(|key| *key != PinScope::Group) {
                     let alone = self.alone(&key, ways);
                     text = match doc.pins.get(&key) {
                         Some(image) if alone => pins::set(&text, &key, image),
@@ -371,14 +371,15 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns the record of the change that is rolled back, if all its units are.
+    /// Returns the record of the change that is rolled back, if all its units are and no later change edited the pins.
     fn whole_change(&self, ways: &[(Service, RollbackTarget)]) -> Option<&ChangeRecord> {
         let change = ways.first()?.1.undoes.as_ref()?;
         let record = self.world.history(self.group).find(change)?.record.as_ref()?;
         let going: BTreeSet<_> = ways.iter().map(|(service, _)| service.id.as_str()).collect();
         let all_same = ways.iter().all(|(_, way)| way.undoes.as_ref() == Some(change));
         let whole = record.plan.active().all(|(_, unit)| going.contains(unit.service_id.as_str()));
-        (all_same && whole).then_some(record)
+        let is_in_force = Self::doc(record.plan.pins_after.as_ref()).means_as(&Self::doc(self.pins_before.as_ref()));
+        (all_same && whole && is_in_force).then_some(record)
     }
 
     fn doc_before(&self, change: &str) -> PinDoc {

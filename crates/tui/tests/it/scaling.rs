@@ -65,7 +65,11 @@ fn a_number_is_typed_and_checked() {
 #[test]
 fn a_typed_difference_counts_from_the_number_on_the_screen() {
     let mut state = scaled(120, 40, "shop_web", "# - 6 enter");
-    assert!(state.notice.as_ref().unwrap().text.contains("cannot remove 6 of 5 replicas"), "{:?}", state.notice);
+    assert!(
+        state.notice.as_ref().unwrap().text.contains("cannot remove 6 of its replicas: it has 5"),
+        "{:?}",
+        state.notice
+    );
     assert!(state.screens.is_empty() && state.modal.is_some(), "the text stays");
     press(&mut state, "ctrl-u + 2 enter");
     assert_eq!(target(&state, "shop_web"), ReplicaTarget::Count(7));
