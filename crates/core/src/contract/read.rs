@@ -50,9 +50,8 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
     for (key, value) in table.get_ref() {
         reader.take(&mut contract, key.get_ref(), key.span(), value);
     }
-    let without_rules =
-        Contract { name: contract.name.clone(), description: contract.description.clone(), ..Contract::default() };
-    if reader.mistakes.is_empty() && contract == without_rules {
+    // A description alone says that it has no rules on purpose.
+    if reader.mistakes.is_empty() && contract == (Contract { name: contract.name.clone(), ..Contract::default() }) {
         reader.mistake(0, "it has no rules, so every image would keep it", "add a rule, such as `immutable = true`");
     }
     let mut mistakes = reader.mistakes;

@@ -13,7 +13,7 @@ use crate::shared_code::SharedSort as _;
 /// The keys at the top of a document.
 const KEYS: &[&str] =
     &["image", "floating", "base", "contract", "postgres_version", "spock_version", "node", "service"];
-/// The keys in a section.
+/// Versions and further sections belong at the top only.
 const KEYS_IN_SECTION: &[&str] = &["image", "floating", "base", "contract"];
 /// The hint for an unknown key at the top of a document.
 const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating`, `base`, `contract`, `[node.NAME]` or `[service.NAME]`";
