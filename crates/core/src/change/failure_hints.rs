@@ -39,12 +39,16 @@ pub fn stuck(waits: &str) -> &'static str {
 
 /// Returns the remediation for a failure, by the task's own error.
 pub fn after(why: &str) -> &'static str {
-    const KNOWN: [(&str, &str); 9] = [
+    const KNOWN: [(&str, &str); 10] = [
         ("context canceled", "apply it again: the engine broke off a start, and the image is not to blame"),
         ("ip addresses may be exhausted", "run fewer tasks in its networks, or move it to one with a larger subnet"),
         ("unhealthy", "its health check fails: look at the service's logs"),
         ("(137)", "it was killed, possibly out of memory: look at its logs and its memory limit"),
         ("non-zero exit", "the program exited: look at the service's logs"),
+        (
+            "counts that as a failure",
+            "if its tasks are meant to end, run `docker service update --update-failure-action continue SERVICE` first",
+        ),
         // The engine reports both as `complete`, without an error.
         (
             "exited with code 0",
