@@ -100,13 +100,20 @@ async fn the_rollback_of_a_one_shot_by_the_engine_is_predicted_and_explained() {
 
 #[tokio::test(start_paused = true)]
 async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
-    let swarm = swarm("app:1", 3, "[service.spec.UpdateConfig]\nParallelism = 2\nDelay = 60000000000\n");
+    let swarm = swarm("app:1", 5, "[service.spec.UpdateConfig]\nParallelism = 2\nDelay = 60000000000\n");
     let operator = swarm.at("node-1");
     let said =
         operator.run(&["apply", "it", "--pin", &format!("{HUB}/app:2"), "--stuck", "3", "--settle", "0"]).await.exit(0);
     assert!(said.out.contains("update delay of 60 s, 2 times: this takes 2 min or more"), "{}", said.out);
     assert!(said.out.contains("the next follows after the update delay (60 s)"), "{}", said.out);
-    assert!((125..140).contains(&said.took.as_secs()), "{:?}", said.took);
+    assert!((125..150).contains(&said.took.as_secs()), "{:?}", said.took);
+    // The engine waits once more, after the last task; nothing depends on that.
+    assert_eq!(update_state(&swarm).await, "updating");
+    sleep(Duration::from_secs(1)).await;
+    for verb in [["scale", "it=6"], ["redeploy", "it"]] {
+        let plan = operator.run(&[&verb[..], &["--dry-run"]].concat()).await.exit(0);
+        assert!(!plan.out.contains("rollout-active"), "{}", plan.out);
+    }
     operator.run(&["rollback", "it", "--stuck", "3"]).await.exit(0);
 }
 

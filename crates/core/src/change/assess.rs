@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use super::conflict_descriptions::overtaken;
 use super::unit_observation::{EditedFieldsState, UnitObservation};
+use crate::check::replicas::{LATE, watch_time};
 use crate::journal::Direction;
 use crate::swarm::{FailureAction, Node, NodeState, ServiceMode, Task, TaskState, UpdateState};
 use crate::swarm::{admits, candidates};
@@ -24,9 +25,6 @@ use crate::time::span;
 
 /// The time that the engine may take, under load too, to report an update state after an update.
 const SILENT: Duration = Duration::from_secs(3);
-/// The time on top of the service's monitor time and delay after which the state `updating` is ignored: if
-/// the leader is lost during a rollout, the engine never clears that state.
-const LATE: Duration = Duration::from_secs(10);
 
 /// The judgement on a unit's rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -170,15 +168,14 @@ fn arrived(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
         };
     }
     let policy = &look.service.policy;
-    if state == Some(&UpdateState::Updating) && look.steady < policy.monitor + policy.delay + LATE {
-        if policy.delay.is_zero() {
-            return waiting("all tasks run; the engine's monitor period is not over yet", false);
+    // The engine judges a task of the last batch that ended only after the delay, and may then roll back.
+    let awaits_delay = !policy.delay.is_zero() && look.completed().chain(look.interrupted()).next().is_some();
+    let watched = if awaits_delay { policy.monitor + policy.delay + LATE } else { watch_time(policy) };
+    if state == Some(&UpdateState::Updating) && look.steady < watched {
+        if awaits_delay {
+            return waiting(&format!("the engine's update delay ({}) is not over yet", span(policy.delay)), false);
         }
-        let delay = span(policy.delay);
-        return waiting(
-            &format!("all tasks run; the engine's update delay ({delay}) and monitor period are not over yet"),
-            false,
-        );
+        return waiting("all tasks run; the engine's monitor period is not over yet", false);
     }
     UnitVerdict::Converged
 }

@@ -6,6 +6,7 @@ pub mod one_shot;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::image_check_input::{FindingWithoutSubject, subject};
+use crate::check::replicas::is_left_over;
 use crate::check::{ReplacementOrder, room};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::is_equivalent;
@@ -15,6 +16,7 @@ use crate::shared_code::SharedSort as _;
 use crate::swarm::{Availability, COMPONENT, GroupKey, GroupKind, NodeState, STACK_IMAGE};
 use crate::swarm::{EditableFields, NodeLoads, candidates, impossible};
 use crate::swarm::{FailureAction, Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
+use crate::time::Time;
 use crate::world::World;
 
 /// The most nodes that a finding names.
@@ -47,7 +49,7 @@ pub(crate) fn check(
         unplaceable(service, &world.nodes),
         nodes(service, &world.candidates(service)),
         room::check(service, target, order, world, loads),
-        rollout(service, tasks),
+        rollout(service, tasks, world.heard.unwrap_or_default()),
         again(service, tasks),
         if restarts { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
@@ -166,9 +168,10 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DataStays, message, hint))
 }
 
-fn rollout(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
+fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWithoutSubject> {
     let (what, then, hint) = match service.update.as_ref()?.state {
         _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
+        UpdateState::Updating if is_left_over(service, tasks, now) => return None,
         UpdateState::Updating | UpdateState::RollbackStarted => (
             "is running",
             "continues",

@@ -12,14 +12,16 @@ use crate::sanitize::clean;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
-    TaskState, UpdateState, admits, is_postgres, shared_database,
+    TaskState, UpdatePolicy, UpdateState, admits, is_postgres, shared_database,
 };
 use crate::time::Time;
 use crate::world::World;
 
-/// The time on top of the service's monitor period and delay after which a rollout without an outdated task is over,
-/// whatever the engine reports: if the leader is lost, it never clears `updating`.
-const LATE: Duration = Duration::from_secs(10);
+/// The time on top of the service's monitor period after which a rollout without an outdated task is over, whatever the
+/// engine reports: if the leader is lost, it never clears `updating`.
+pub(crate) const LATE: Duration = Duration::from_secs(10);
+/// The time in which the end of a task is reported.
+const REPORTED: Duration = Duration::from_secs(3);
 /// The largest number of new tasks that are placed to find out whether they fit.
 const PLACED: u64 = 1000;
 
@@ -83,11 +85,17 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
 }
 
+/// Returns how long the last new task must have run until the engine's `updating` means nothing any more. The engine also
+/// waits for the update delay after the last batch, but no end of a task counts after its monitor period.
+pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
+    policy.monitor + if policy.delay > REPORTED { REPORTED } else { LATE }
+}
+
 /// Returns whether a rollout has nothing left to do although the engine still reports `updating`: all tasks are of the
 /// present template, and have run for longer than the engine watches them.
-fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
+pub(super) fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
     let number = |value: &Option<serde_json::Value>| value.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
-    let watched = service.policy.monitor + service.policy.delay + LATE;
+    let watched = watch_time(&service.policy);
     let is_done = |task: &Task| {
         task.state == TaskState::Running
             && task.image == service.image()

@@ -14,7 +14,8 @@ const PLACE: usize = 2;
 struct RolloutDelay {
     /// The wait after each batch of tasks.
     each: Duration,
-    batches: u32,
+    /// How often the change waits for it.
+    waits: u32,
     /// The time that the rollout takes without any pull, stop or start.
     least: Duration,
 }
@@ -25,10 +26,14 @@ impl Planner<'_> {
         let delays: Vec<Option<RolloutDelay>> = self.units.iter().map(|unit| self.delay_of(unit)).collect();
         let total = delays.iter().flatten().map(|delay| delay.least).fold(Duration::ZERO, Duration::saturating_add);
         for (unit, delay) in self.units.iter_mut().zip(delays) {
-            let Some(RolloutDelay { each, batches, least }) = delay else { continue };
-            let times = if batches == 1 { "once".to_owned() } else { format!("{batches} times") };
+            let Some(RolloutDelay { each, waits, least }) = delay else { continue };
             let all = if total > least { format!(", the whole change {} or more", span(total)) } else { String::new() };
-            let note = format!("update delay of {}, {times}: this takes {} or more{all}", span(each), span(least));
+            let effect = match waits {
+                0 => ": no task waits for it".to_owned(),
+                1 => format!(": this takes {} or more{all}", span(least)),
+                _ => format!(", {waits} times: this takes {} or more{all}", span(least)),
+            };
+            let note = format!("update delay of {}{effect}", span(each));
             unit.notes.insert(PLACE.min(unit.notes.len()), note);
         }
     }
@@ -39,13 +44,13 @@ impl Planner<'_> {
         let policy = &service.policy;
         let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
         let batches = u32::try_from(unit.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
-        // The engine also waits after the last batch, and then for the monitor time, unless a task's end pauses it first.
-        let (batches, monitor) = if one_shot::has_finished(service, self.world.tasks(&service.id)) {
-            (batches.saturating_sub(1), Duration::ZERO)
+        // After the last batch, the delay matters only to a one-shot: the engine judges its end then.
+        let (waits, monitor) = if one_shot::has_finished(service, self.world.tasks(&service.id)) {
+            (batches, Duration::ZERO)
         } else {
-            (batches, policy.monitor)
+            (batches.saturating_sub(1), policy.monitor)
         };
-        let least = policy.delay.saturating_mul(batches).saturating_add(monitor);
-        (batches > 0 && !policy.delay.is_zero()).then_some(RolloutDelay { each: policy.delay, batches, least })
+        let least = policy.delay.saturating_mul(waits).saturating_add(monitor);
+        (batches > 0 && !policy.delay.is_zero()).then_some(RolloutDelay { each: policy.delay, waits, least })
     }
 }
