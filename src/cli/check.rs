@@ -30,7 +30,13 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
         // An edit is also planned, for the findings about the services that it would change.
         let goal = Goal::Pins { group: group.clone(), text, set };
         let draft = session.cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await?;
-        findings.extend(draft.plan.findings.into_iter().filter(|finding| !finding.is(Code::NothingToDo)));
+        // The plan's copy of a finding may have a longer hint, which says how to override it.
+        let is_known = |one: &Finding| {
+            one.guess.is_some() && findings.iter().any(|known| (&known.code, &known.message) == (&one.code, &one.message))
+        };
+        let mut planned = draft.plan.findings;
+        planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));
+        findings.extend(planned);
     }
     let findings = gathered(findings);
     if json {
