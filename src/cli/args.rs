@@ -71,6 +71,7 @@ pub struct PinEditArgs {
 /// Options that become part of a plan.
 #[derive(Clone, Debug, Default, ClapArgs)]
 #[command(next_help_heading = "Plan")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub struct PlanArgs {
     /// Send your registry credentials with the update; they replace those stored in the services
     #[arg(long, conflicts_with = "keep_credentials")]

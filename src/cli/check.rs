@@ -32,7 +32,8 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
         let draft = session.cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await?;
         // The plan's copy of a finding may have a longer hint, which says how to override it.
         let is_known = |one: &Finding| {
-            one.guess.is_some() && findings.iter().any(|known| (&known.code, &known.message) == (&one.code, &one.message))
+            one.guess.is_some()
+                && findings.iter().any(|known| (&known.code, &known.message) == (&one.code, &one.message))
         };
         let mut planned = draft.plan.findings;
         planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));

@@ -72,7 +72,6 @@ pub fn service(name: &str, image: &str) -> Service {
         restart_delay: Duration::from_secs(5),
         stop_grace: Duration::from_secs(10),
         health_start: None,
-        disables_health_check: false,
         health_check: crate::swarm::HealthCheck::Inherited,
         exclusive: false,
         storage: Vec::new(),

@@ -6,7 +6,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
 use crate::name_list::join_names;
 use crate::shared_code::SharedSort as _;
-use crate::swarm::{Database, GroupKind, MemberRole, ROLE, Service};
+use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
 
 /// The most members that a finding names.
 const NAMED: usize = 4;
@@ -102,8 +102,8 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the new tasks of a unit have a health check, of the spec or of the image; `None` if that is not known.
     fn has_health_check(&self, unit: &Unit, service: &Service) -> Option<bool> {
-        if service.disables_health_check || service.health_start.is_some() {
-            return Some(!service.disables_health_check);
+        if service.health_check != HealthCheck::Inherited {
+            return Some(service.health_check != HealthCheck::Disabled);
         }
         let image = ImageRef::parse(&unit.to.image).ok()?;
         let info = self.facts.image_info(&image.by_digest(unit.to.digest.as_ref()?)).known()?;

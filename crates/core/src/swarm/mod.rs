@@ -286,8 +286,6 @@ pub struct Service {
     pub stop_grace: Duration,
     /// The start period of the health check; `None` without a health check.
     pub health_start: Option<Duration>,
-    /// Set when the spec turns off the health check of the image.
-    pub disables_health_check: bool,
     /// What the spec says about the health check.
     pub health_check: HealthCheck,
     /// Set when the service uses host ports, or writable binds or volumes, so that two of its

@@ -181,7 +181,6 @@ impl ServiceJson<'_> {
             restart_delay: nanos(&spec, "/TaskTemplate/RestartPolicy/Delay").unwrap_or(Duration::from_secs(5)),
             stop_grace: nanos(&spec, "/TaskTemplate/ContainerSpec/StopGracePeriod").unwrap_or(Duration::from_secs(10)),
             health_start: health_start(&spec),
-            disables_health_check: disables_health_check(&spec),
             health_check: health_check(&spec),
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
             storage: writable(&spec)

@@ -9,8 +9,8 @@ use super::builtin;
 use super::inheritance::{FileCatalog, ParsedFile};
 use super::key::{Key, KeySequence};
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
-use super::suggest::did_you_mean;
 use crate::action::{Action, KeyContext};
+use pinnace_core::fuzzy::did_you_mean;
 use pinnace_core::shared_code::CollectMap as _;
 
 /// The value in a file that removes the binding of a key.

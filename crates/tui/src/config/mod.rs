@@ -12,7 +12,6 @@ mod keymap;
 pub(crate) mod named_enum;
 mod settings;
 mod source_text;
-pub(crate) mod suggest;
 mod theme;
 
 pub use crate::action::{Action, KeyContext};

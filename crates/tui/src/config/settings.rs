@@ -15,8 +15,8 @@ pub use self::cluster_accents::ClusterAccent;
 pub use self::cluster_guards::ClusterGuard;
 pub use self::manifest_settings::{VersionManifestSettings, VersionManifestSource};
 use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use super::suggest::did_you_mean;
 use super::{WARNINGS, keymap, theme};
+use pinnace_core::fuzzy::did_you_mean;
 use pinnace_core::shared_code::SharedSort as _;
 
 /// The default of [`Settings::settle_seconds`].

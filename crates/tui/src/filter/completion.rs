@@ -8,8 +8,8 @@ use pinnace_core::swarm::{HealthState, Node, member_of};
 use pinnace_core::world::World;
 
 use super::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
-use crate::config::suggest::nearest;
 use crate::screens::fleet::rows::Badge;
+use pinnace_core::fuzzy::nearest;
 
 /// The most completions that are offered.
 const MOST: usize = 50;

@@ -94,7 +94,6 @@ impl One {
             previous: None,
             previous_differs: Vec::new(),
             previous_template: None,
-            disables_health_check: false,
             previous_placement: None,
             mode: ServiceMode::Replicated(replicas),
             replicas: Some(replicas.into()),

@@ -102,9 +102,13 @@ fn a_way_back_never_needs_the_operators() {
 #[test]
 fn start_first_is_an_edit_like_any_other() {
     let mut world = world();
+    let instance = world.services["pg-n2-c-id"].clone();
+    let mut helper = instance.clone();
+    helper.labels.insert(crate::swarm::COMPONENT.into(), "service".into());
+    world.apply(Observation::SomeServices(vec![helper]), sample::NOW);
     let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
     let manner = PlanOptions { replacing: UpdateOrderOption::StartFirst, ..PlanOptions::default() };
-    let goal = pin("[node.n2]\nimage = \"r.io/pg:2\"\n");
+    let goal = pin("[service.pg-n2-c]\nimage = \"r.io/pg:2\"\n");
     let plan = planned(&world, &facts, &goal, &manner);
     let edit = plan.units[0].edits.iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
     assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
@@ -121,11 +125,13 @@ fn start_first_is_an_edit_like_any_other() {
     // If two tasks would clash, start-first is not used, and a note says so.
     service.places = sample::places(OLD);
     (service.exclusive, service.policy.start_first) = (true, false);
-    let mut world = super::world();
-    world.apply(Observation::SomeServices(vec![service]), sample::NOW);
-    let plan = planned(&world, &facts, &goal, &manner);
-    assert!(plan.units[0].edits.iter().all(|edit| edit.path != "/UpdateConfig"));
-    assert!(plan.units[0].notes.iter().any(|note| note.contains("stays stop-first")));
+    for service in [service, instance] {
+        let mut world = super::world();
+        world.apply(Observation::SomeServices(vec![service]), sample::NOW);
+        let plan = planned(&world, &facts, &goal, &manner);
+        assert!(plan.units[0].edits.iter().all(|edit| edit.path != "/UpdateConfig"));
+        assert!(plan.units[0].notes.iter().any(|note| note.contains("stays stop-first")));
+    }
 }
 
 fn again(scope: Scope, by: RedeployImage) -> Goal {

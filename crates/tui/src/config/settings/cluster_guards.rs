@@ -5,9 +5,9 @@ use toml::de::DeValue;
 
 use super::{Mistakes, Settings, boolean, string, tables, unknown_key};
 use crate::config::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
-use crate::config::suggest::nearest;
 use pinnace_core::check::first_names;
 use pinnace_core::contract::Glob;
+use pinnace_core::fuzzy::nearest;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 

@@ -10,8 +10,8 @@ use super::color::{MODIFIERS, NAMES};
 use super::role::StyleRole;
 use crate::config::inheritance::ParsedFile;
 use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use crate::config::suggest::did_you_mean;
 use crate::config::theme::color;
+use pinnace_core::fuzzy::did_you_mean;
 
 const SECTIONS: [&str; 3] = ["inherits", "palette", "roles"];
 

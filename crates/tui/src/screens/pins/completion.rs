@@ -17,7 +17,6 @@ use pinnace_core::pins::PinScope;
 use pinnace_core::registry::tags::{ProposedImage, TagCandidate};
 use pinnace_core::registry::{Fact, FactQuery, tags};
 
-use crate::config::suggest;
 use crate::layout;
 use crate::screens::pins::completion::covered_services::CoveredServices;
 use crate::screens::pins::state::{EditedPins, PinsMode, PinsState};
@@ -274,7 +273,7 @@ fn found(list: &CompletionState) -> Vec<Completion> {
 
 /// Returns the tag that differs from the typed one by a typing mistake.
 fn similar(list: &CompletionState) -> Option<usize> {
-    let tag = suggest::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
+    let tag = pinnace_core::fuzzy::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
     list.all.iter().position(|image| image.tag == tag)
 }
 
