@@ -99,6 +99,19 @@ async fn the_rollback_of_a_one_shot_by_the_engine_is_predicted_and_explained() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_one_shot_is_not_done_before_the_engine_has_judged_it_after_the_delay() {
+    let tables = "[service.spec.TaskTemplate.RestartPolicy]\nCondition = 'none'\n\
+                  [service.spec.UpdateConfig]\nParallelism = 1\nDelay = 30000000000\nFailureAction = 'rollback'\n";
+    let swarm = swarm("job:1", 1, tables);
+    let said = swarm
+        .at("node-1")
+        .run(&["apply", "it", "--pin", &format!("{HUB}/job:2"), "--ack", "--stuck", "3"])
+        .await
+        .exit(1);
+    assert!(said.out.contains("ends within 31 s") && said.out.contains("the engine rolled it back"), "{}", said.out);
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
     let swarm = swarm("app:1", 5, "[service.spec.UpdateConfig]\nParallelism = 2\nDelay = 60000000000\n");
     let operator = swarm.at("node-1");
@@ -129,10 +142,10 @@ async fn a_delay_does_not_hide_a_task_that_is_stuck() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_delays_before_and_in_a_rollback_by_the_engine_are_not_stuck() {
+async fn the_delay_in_a_rollback_by_the_engine_is_not_stuck() {
     let tables = "[service.spec.UpdateConfig]\nParallelism = 1\nDelay = 60000000000\nFailureAction = 'rollback'\n\
                   [service.spec.RollbackConfig]\nParallelism = 1\nDelay = 120000000000\n";
-    let operator = swarm("app:1", 1, tables).at("node-1");
+    let operator = swarm("app:1", 2, tables).at("node-1");
     let pin = format!("{HUB}/app:bad");
     let said = operator.run(&["apply", "it", "--pin", &pin, "--ack", "--stuck", "3", "--json"]).await.exit(1).json();
     assert_eq!(said["units"], json!(["rolled-back"]), "{said:#}");

@@ -167,14 +167,18 @@ fn arrived(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
             _ => waiting(&format!("the new tasks run; waiting for the old task on {name} to stop"), false),
         };
     }
-    let policy = &look.service.policy;
-    // The engine judges a task of the last batch that ended only after the delay, and may then roll back.
-    let awaits_delay = !policy.delay.is_zero() && look.completed().chain(look.interrupted()).next().is_some();
-    let watched = if awaits_delay { policy.monitor + policy.delay + LATE } else { watch_time(policy) };
-    if state == Some(&UpdateState::Updating) && look.steady < watched {
-        if awaits_delay {
-            return waiting(&format!("the engine's update delay ({}) is not over yet", span(policy.delay)), false);
-        }
+    let (policy, is_updating) = (&look.service.policy, state == Some(&UpdateState::Updating));
+    // The engine judges a task of the last batch that ended only after the delay.
+    let may_roll_back = policy.on_failure == FailureAction::Rollback
+        && !policy.delay.is_zero()
+        && look.completed().chain(look.interrupted()).next().is_some();
+    if is_updating && may_roll_back && look.steady < policy.monitor + policy.delay + LATE {
+        return waiting(
+            &format!("a task has ended; the engine judges it after the update delay ({})", span(policy.delay)),
+            false,
+        );
+    }
+    if is_updating && look.steady < watch_time(policy) {
         return waiting("all tasks run; the engine's monitor period is not over yet", false);
     }
     UnitVerdict::Converged
@@ -205,7 +209,7 @@ impl UnitObservation<'_> {
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {
                 let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
-                policy.delay.saturating_mul(slots)
+                policy.rollback_delay.saturating_mul(slots)
             }
             // The engine looks at a failure in the last batch only after the delay.
             Some(UpdateState::Updating) if self.failure().is_some() => policy.delay,
@@ -220,7 +224,7 @@ impl UnitObservation<'_> {
     /// Returns the oldest new task that failed: later failures have the same cause, or follow from it.
     pub fn failure(&self) -> Option<&Task> {
         let fails = |task: &&Task| {
-            let ended = task.state == TaskState::Complete && !self.ends();
+            let ended = task.state == TaskState::Complete && !self.may_end(task);
             // At the goal, a task from before the update may have the same image: the force counter
             // distinguishes them.
             let ours =
@@ -241,7 +245,7 @@ impl UnitObservation<'_> {
             return fault;
         }
         let text = match (&task.state, task.error.as_str()) {
-            (TaskState::Complete, _) if self.ends() => &self.describe_completion(),
+            (TaskState::Complete, _) if self.may_end(task) => &self.describe_completion(),
             (TaskState::Complete, _) => "it exited with code 0, but should keep running",
             (_, "") => task.message.as_str(),
             (_, error) => error,

@@ -85,8 +85,14 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
 }
 
-/// Returns how long the last new task must have run until the engine's `updating` means nothing any more. The engine also
-/// waits for the update delay after the last batch, but no end of a task counts after its monitor period.
+/// Returns the time after its start in which the engine counts the end of a new task as a failure: it extends the monitor
+/// period beyond the update delay (seen on 28.5).
+pub(crate) fn monitor_time(policy: &UpdatePolicy) -> Duration {
+    if policy.delay >= policy.monitor { policy.delay + Duration::from_secs(1) } else { policy.monitor }
+}
+
+/// Returns how long the last new task must have run until a rollout is taken for over, although the engine says `updating`.
+/// The engine also waits for the update delay after the last batch, but replaces no task any more unless one ends.
 pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
     policy.monitor + if policy.delay > REPORTED { REPORTED } else { LATE }
 }

@@ -29,7 +29,7 @@ impl Planner<'_> {
             let Some(RolloutDelay { each, waits, least }) = delay else { continue };
             let all = if total > least { format!(", the whole change {} or more", span(total)) } else { String::new() };
             let effect = match waits {
-                0 => ": no task waits for it".to_owned(),
+                0 => ": Docker watches the new tasks that long, and none waits for it".to_owned(),
                 1 => format!(": this takes {} or more{all}", span(least)),
                 _ => format!(", {waits} times: this takes {} or more{all}", span(least)),
             };
@@ -44,12 +44,10 @@ impl Planner<'_> {
         let policy = &service.policy;
         let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
         let batches = u32::try_from(unit.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
-        // After the last batch, the delay matters only to a one-shot: the engine judges its end then.
-        let (waits, monitor) = if one_shot::has_finished(service, self.world.tasks(&service.id)) {
-            (batches, Duration::ZERO)
-        } else {
-            (batches.saturating_sub(1), policy.monitor)
-        };
+        // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
+        let waits = batches.saturating_sub(1);
+        let is_one_shot = one_shot::has_finished(service, self.world.tasks(&service.id));
+        let monitor = if is_one_shot { Duration::ZERO } else { policy.monitor };
         let least = policy.delay.saturating_mul(waits).saturating_add(monitor);
         (batches > 0 && !policy.delay.is_zero()).then_some(RolloutDelay { each: policy.delay, waits, least })
     }

@@ -8,7 +8,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
-use super::model::{Id, Nanos, RolloutPhase, TaskSlot, TaskState, Update};
+use super::model::{Id, Nanos, RolloutPhase, SECOND, TaskSlot, TaskState, Update};
 use super::spec::{OnFailure, Policy, Spec};
 use super::{Timer, World};
 
@@ -282,7 +282,10 @@ impl World {
     /// Counts a failed task; stops the rollout and returns true if too many have failed.
     fn is_fatal(&mut self, id: &Id, rollout: &mut Rollout, task: &Id) -> bool {
         let Some(up) = rollout.made.get(task) else { return false };
-        let counts = up.is_none_or(|up| self.now - up <= rollout.policy.monitor);
+        // A delay that is no shorter than the monitor period extends it.
+        let Policy { delay, monitor, .. } = rollout.policy;
+        let monitor = if delay >= monitor { delay.saturating_add(SECOND) } else { monitor };
+        let counts = up.is_none_or(|up| self.now - up <= monitor);
         if !counts || !rollout.failed.insert(Id::clone(task)) {
             return false;
         }

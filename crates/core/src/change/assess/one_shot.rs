@@ -1,6 +1,7 @@
 //! Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
 
 use super::{UnitObservation, UnitVerdict, paused_without_fault};
+use crate::check::replicas::monitor_time;
 use crate::swarm::{FailureAction, RestartCondition, Task, TaskState, share_slot};
 use crate::time::span;
 
@@ -18,8 +19,13 @@ pub(super) fn paused_by_its_end(look: &UnitObservation<'_>, task: &Task) -> Unit
 
 impl UnitObservation<'_> {
     /// Returns whether the service's tasks may end: true for jobs, and for a restart condition other than `any`.
-    pub(super) fn ends(&self) -> bool {
+    fn ends(&self) -> bool {
         self.service.mode.is_job() || self.service.restart != RestartCondition::Any
+    }
+
+    /// Returns whether a task may end as it did: a server's may not, whatever its restart condition.
+    pub(super) fn may_end(&self, task: &Task) -> bool {
+        self.ends() && self.service.server_sign(task, self.tasks).is_none()
     }
 
     /// Returns whether every slot has run the target, or runs it.
@@ -37,20 +43,20 @@ impl UnitObservation<'_> {
                 && task.rest.as_ref().is_none_or(|rest| **rest == self.service.template)
                 && !self.tasks.iter().any(is_later)
         };
-        self.ends() && task.state == TaskState::Complete && (self.is_new(task) || is_kept())
+        task.state == TaskState::Complete && self.may_end(task) && (self.is_new(task) || is_kept())
     }
 
     /// Returns the new tasks of the target that completed as they may.
     pub(super) fn completed(&self) -> impl Iterator<Item = &Task> {
         let is_it = |task: &&Task| task.state == TaskState::Complete && task.image == self.target && self.is_new(task);
-        self.tasks.iter().filter(|_| self.ends()).filter(is_it)
+        self.tasks.iter().filter(is_it).filter(|task| self.may_end(task))
     }
 
     /// Says why the engine objects to a task that completed as it may.
     pub(super) fn describe_completion(&self) -> String {
         format!(
             "it exited with code 0, and within {} the engine counts that as a failure",
-            span(self.service.policy.monitor)
+            span(monitor_time(&self.service.policy))
         )
     }
 }

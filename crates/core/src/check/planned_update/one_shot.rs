@@ -4,6 +4,7 @@
 //! a failure, and pauses or rolls back (seen on Docker Engine 28.5).
 
 use crate::check::image_check_input::FindingWithoutSubject;
+use crate::check::replicas::monitor_time;
 use crate::finding::{Code, Severity};
 use crate::sanitize::quoted;
 use crate::swarm::{FailureAction, RestartCondition, Service, Task, TaskState, tasks_by_slot};
@@ -20,11 +21,14 @@ fn newest<'t>(service: &Service, tasks: &'t [Task]) -> impl Iterator<Item = &'t 
     slots.filter(|task| task.desired != TaskState::Remove)
 }
 
+/// Returns whether the last task of a slot has completed, and nothing shows that it was a server's.
+fn has_completed(service: &Service, tasks: &[Task]) -> bool {
+    newest(service, tasks).any(|task| task.state == TaskState::Complete && service.server_sign(task, tasks).is_none())
+}
+
 /// Returns whether the service is a one-shot that has run: a task of it completed, and none runs.
 pub(crate) fn has_finished(service: &Service, tasks: &[Task]) -> bool {
-    may_end(service)
-        && newest(service, tasks).any(|task| task.state == TaskState::Complete)
-        && newest(service, tasks).all(|task| task.state.is_over())
+    may_end(service) && has_completed(service, tasks) && newest(service, tasks).all(|task| task.state.is_over())
 }
 
 /// Returns whether the engine's `paused` only stands for the end of a one-shot: every slot has run the present template, or
@@ -38,7 +42,7 @@ pub fn is_paused_by_its_end(service: &Service, tasks: &[Task]) -> bool {
     };
     service.is_rollout_paused()
         && may_end(service)
-        && newest(service, tasks).any(|task| task.state == TaskState::Complete)
+        && has_completed(service, tasks)
         && newest(service, tasks).all(is_done)
 }
 
@@ -56,11 +60,14 @@ pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Opti
     let reaction = reaction(service).filter(|_| is_finished || service.restart == RestartCondition::None)?;
     let then = match reaction {
         FailureAction::Rollback => "rolls back, which runs the old spec again",
+        _ if !is_finished => "pauses",
         _ if restarts <= 1 => "pauses; pinnace counts exit code 0 as done",
-        _ if is_finished => "pauses; after exit code 0 pinnace continues until every task has run",
-        _ => "pauses",
+        _ => "pauses; after exit code 0 pinnace continues until every task has run",
     };
-    Some(format!("if a task ends within {}, Docker takes that for a failure and {then}", span(service.policy.monitor)))
+    Some(format!(
+        "if a task ends within {}, Docker takes that for a failure and {then}",
+        span(monitor_time(&service.policy))
+    ))
 }
 
 /// Warns that the engine will take back the update of a one-shot that ends quickly.
@@ -70,7 +77,7 @@ pub(super) fn rolls_back(service: &Service, tasks: &[Task]) -> Option<FindingWit
     }
     let message = format!(
         "if it ends within {}, even with exit code 0, Docker rolls this change back and runs the old spec again",
-        span(service.policy.monitor)
+        span(monitor_time(&service.policy))
     );
     let hint = format!("first run `docker service update -d --update-failure-action pause {}`", quoted(&service.name));
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DangerousPolicy, message, hint))
