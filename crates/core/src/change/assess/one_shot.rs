@@ -9,9 +9,9 @@ use crate::time::span;
 pub(super) fn paused_by_its_end(look: &UnitObservation<'_>, task: &Task) -> UnitVerdict {
     let why = look.describe(task);
     // A continued rollback of the engine is an update, which it would roll back.
-    let is_final = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
+    let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
     // Old tasks that still run may be servers, which would all end.
-    if look.old().is_some() || is_final {
+    if look.old().is_some() || must_stay {
         return UnitVerdict::Failed { why: format!("{why}; the engine paused the rollout") };
     }
     paused_without_fault(look, &why)
