@@ -67,6 +67,18 @@ pub async fn run(
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
+    let changed = Progress::of_slot(&slot, record.plan.units.len()).with_changed_data(&record.plan);
+    if let (OperatorCommand::RollBack, Some(unit), false) = (order, changed.first(), how.ack.warnings) {
+        let older = change::image_at(&unit.from.image);
+        return Err(Failure {
+            message: format!(
+                "not rolled back: the newer server of {} has run, and {older} may not read its data",
+                unit.service
+            ),
+            hint: "add `--ack` to roll back all the same, or use `--keep`".into(),
+            exit: Exit::Choice,
+        });
+    }
     let returns = order.returns_to_what_ran(&record.plan);
     let questions = if returns { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
     if let Some(exit) = obstacle(&session, how.ack.cluster.as_deref(), questions).await {

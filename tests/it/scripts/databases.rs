@@ -8,11 +8,12 @@ use super::keys::Desk;
 use super::rollouts::{desk_at, meddle};
 use super::*;
 
-/// Returns a swarm with these services and the images `postgres:16.3`, `16.4`, `16.5` (which crashes) and `app:1`, `2`.
+/// Returns a swarm with these services and the images `postgres:16.3`, `16.4`, `16.5` (which crashes), `mongo:6.0.1`,
+/// `7.0.1` and `app:1`, `2`.
 fn swarm(services: &str) -> Swarm {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
-    let images = ["postgres:16.3", "postgres:16.4", "app:1", "app:2"];
+    let images = ["postgres:16.3", "postgres:16.4", "mongo:6.0.1", "mongo:7.0.1", "app:1", "app:2"];
     text.extend(images.map(|image| format!("[[image]]\nref = '{HUB}/{image}'\n")));
     Swarm::of(&format!("{text}[[image]]\nref = '{HUB}/postgres:16.5'\nbehaviour = 'exit-after:2:1'\n{services}"))
 }
@@ -89,7 +90,7 @@ async fn stop_first_holds_on_every_way_back() {
 #[tokio::test(start_paused = true)]
 async fn the_console_offers_stop_first_and_the_override() {
     for (key, chosen, order_after, reason) in [
-        ("f", "· stop-first", "stop-first", ""),
+        ("U", "· stop-first", "stop-first", ""),
         ("O", "overrides an error", "start-first", "allowed database-start-first"),
     ] {
         let swarm = swarm(&database("data", "start-first"));
@@ -97,7 +98,7 @@ async fn the_console_offers_stop_first_and_the_override() {
         let mut desk = Desk::open(&operator, (80, 24));
         desk_at(&mut desk, "db").await;
         desk.press("d");
-        let offers = |text: &str| text.contains("f set stop-first") && text.contains("O override");
+        let offers = |text: &str| text.contains("U set stop-first") && text.contains("O override");
         desk.wait("the blocked plan", 10, |text| text.contains("errors block 1 unit") && offers(text)).await;
         desk.press(key);
         desk.wait("the choice", 10, |text| text.contains(chosen)).await;
@@ -186,4 +187,30 @@ async fn the_console_pauses_after_each_member() {
     desk.press("w a");
     desk.wait("the pause", 60, |text| text.contains("1 of 4 units is done. Continue with the next?")).await;
     assert_eq!(operator.calls().iter().filter(|call| call.landed()).count(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order() {
+    let stack = format!(
+        "[[image]]\nref = '{HUB}/app:bad'\nbehaviour = 'exit:1'\n\
+         [[service]]\nname = 'm_db'\nstack = 'm'\nimage = '{HUB}/mongo:6.0.1'\npinned = true\n\
+         [[service]]\nname = 'm_web'\nstack = 'm'\nimage = '{HUB}/app:1'\npinned = true\n"
+    );
+    let pins = [format!("--pin=db={HUB}/mongo:7.0.1"), format!("--pin=web={HUB}/app:bad")];
+    let apply = ["apply", "m", &pins[0], &pins[1], "--ack", "--settle", "1"];
+    let failing = swarm(&stack);
+    let said = failing.at("node-1").run(&apply).await.exit(5);
+    assert!(said.out.contains("because the image before may not read the data"), "{}", said.out);
+    assert_eq!(failing.tasks(&["m_db"]).await[0].2, failing.image("mongo:7.0.1").1);
+
+    let paused = swarm(&stack);
+    let operator = paused.at("node-1");
+    operator.run(&[&apply[..], &["--step"]].concat()).await.exit(5);
+    let history = operator.run(&["history", "m", "--json"]).await.exit(0).json();
+    let change = history["changes"][0]["id"].as_str().unwrap();
+    assert!(operator.run(&["resume", change]).await.exit(3).out.contains("may not read the data"));
+    assert!(operator.run(&["resume", change, "--roll-back"]).await.exit(3).err.contains("`--ack`"));
+    assert_eq!(paused.tasks(&["m_db"]).await[0].2, paused.image("mongo:7.0.1").1);
+    operator.run(&["resume", change, "--roll-back", "--ack", "--settle", "1"]).await.exit(0);
+    assert_eq!(paused.tasks(&["m_db"]).await[0].2, paused.image("mongo:6.0.1").1);
 }

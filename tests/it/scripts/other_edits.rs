@@ -62,6 +62,13 @@ async fn the_plan_says_first_what_else_changed() {
         assert!(lines[1].starts_with("warning other-edit: web: environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
         assert!(lines[2].contains("`docker service rollback web`") && !said.out.contains("exit:1"), "{}", said.out);
     }
+    for verb in [&["scale", "web=3"][..], &["rollback", "web"]] {
+        let out = operator.run(verb).await.out;
+        assert!(
+            out.contains("`docker service rollback web`") && !out.contains("way out") && !out.contains("`R`"),
+            "{out}"
+        );
+    }
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "web").await;
     desk.press("R");
@@ -110,6 +117,26 @@ async fn no_image_is_blamed_for_the_edit() {
             assert!(results.len() >= 2 && results.values().all(|one| !one.contains("failed")), "{results:?}");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_ran_with_another_template_has_a_warning_too() {
+    let (swarm, operator) = updated(2, ONE_BY_ONE).await;
+    let newer = swarm.image("app:1.2.0").1;
+    meddle(&swarm, "web", |spec| {
+        let container = &mut spec["TaskTemplate"]["ContainerSpec"];
+        (container["Image"], container["Env"]) = (json!(newer), json!(["A=1", "B=3"]));
+    });
+    pass(60).await;
+    let said = operator.run(&["rollback", "web"]).await.exit(3);
+    assert!(said.out.contains("environment (B) changed since 1.1.0 ran"), "{}", said.out);
+    assert!(said.out.contains("`docker service rollback web`"), "{}", said.out);
+    // Once an image has run with the edit, the way back to it needs no warning.
+    operator.run(&["rollback", "web", "--ack", "--settle", "0"]).await.exit(0);
+    pass(60).await;
+    set(&swarm, "Image", json!(format!("{HUB}/app:crash")));
+    pass(20).await;
+    operator.run(&["rollback", "web", "--settle", "0"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]

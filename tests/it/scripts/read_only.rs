@@ -278,6 +278,7 @@ impl Keys {
             1 => "enter",
             2 => "w",
             3 => "j",
+            4 => "d",
             _ => &self.known[at / 10 % self.known.len()],
         }
     }

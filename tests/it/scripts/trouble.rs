@@ -143,12 +143,12 @@ async fn a_rollout_that_waits_for_its_own_port_is_stuck_until_the_order_changes(
         says(&swarm, &["--config", config.to_str().unwrap(), "status"], 1, &["pending"]).await;
         pass(100).await;
         says(&swarm, &["status"], 1, &["pending", "port already in use"]).await;
-        let hint = "docker service update --update-order stop-first web";
+        let hint = "docker service update --update-order stop-first --force web";
         let why = says(&swarm, &["why", "web"], 1, &["with start-first", "port 8080/tcp", hint]).await;
         assert_eq!(why.contains("add a node"), mode != global(), "{why}");
         desk.press("W");
         desk.wait("the hint", 10, |text| text.contains(hint)).await;
-        update(&swarm, json!({ "UpdateConfig": { "Order": "stop-first" } }));
+        update(&swarm, json!({ "UpdateConfig": { "Order": "stop-first" }, "TaskTemplate": { "ForceUpdate": 1 } }));
         pass(60).await;
         says(&swarm, &["status"], 0, &["ok", "3/3"]).await;
         assert!(swarm.tasks(&["web"]).await.iter().all(|(.., image)| image.ends_with(":2")));

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use super::conflict_descriptions::overtaken;
 use super::unit_observation::{EditedFieldsState, UnitObservation};
-use crate::check::replicas::{LATE, watch_time};
+use crate::check::rollout_end::{LATE, watch_time};
 use crate::journal::Direction;
 use crate::swarm::{FailureAction, Node, NodeState, ServiceMode, Task, TaskState, UpdateState};
 use crate::swarm::{admits, candidates};

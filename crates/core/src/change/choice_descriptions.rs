@@ -167,7 +167,10 @@ fn listed(direction: Direction, units: &[&Unit], offered: CommandContext<'_>) ->
             if is_forward { to } else { from }
         } else {
             let image = if is_forward { &unit.to.image } else { &unit.from.image };
-            let fared = if !is_forward && unit.from_failed {
+            let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
+            let fared = if !is_forward && has_run() {
+                Some("may not read the data that the newer server wrote".to_owned())
+            } else if !is_forward && unit.from_failed {
                 Some("was failing".to_owned())
             } else {
                 fared(offered.history, offered.progress.seq, unit, image, offered.offset)

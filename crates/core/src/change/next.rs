@@ -129,7 +129,7 @@ fn failed(plan: &Plan, units: &[usize], progress: &Progress, mode: ExecutionPoli
 fn going_back(plan: &Plan, units: &[usize], progress: &Progress, mode: ExecutionPolicy) -> ExecutionStep {
     let is_back = |at: usize| !progress.ordered_back && progress.is_restarted(plan, at);
     let carrying = units.iter().rev().copied().filter(|at| progress.carries(*at) && !is_back(*at));
-    let is_kept = |at: &usize| !progress.ordered_back && progress.is_repaired(plan, *at);
+    let is_kept = |at: &usize| !progress.ordered_back && progress.keeps_new_image(plan, *at);
     let (kept, carrying): (Vec<usize>, Vec<usize>) = carrying.partition(is_kept);
     if let Some(at) = carrying.iter().find(|at| !progress.not_back.contains(at)) {
         return ExecutionStep::RollBack(*at);

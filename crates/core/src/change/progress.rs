@@ -145,9 +145,14 @@ impl Progress {
         self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::only_restarts)
     }
 
-    /// Returns whether a unit is done and the image before was failing: only an order returns it to that image.
-    pub fn is_repaired(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::replaces_failing)
+    /// Returns whether a unit is done, and only an order returns it to the image before.
+    pub fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
+        self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::keeps_new_image)
+    }
+
+    /// Returns the units whose newer server has run on data that the image before may not read.
+    pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Unit> {
+        plan.active().filter(|(at, unit)| unit.changes_data && self.is_done(*at)).map(|(_, unit)| unit).collect()
     }
 
     /// Returns whether a unit that has the new spec can return to one that was not failing.
@@ -155,7 +160,7 @@ impl Progress {
         // A failed rollback has restored the old spec.
         let is_back = |unit: &UnitProgress| unit.state == UnitState::Failed && unit.direction == Direction::Back;
         let mut units = self.units.iter().enumerate();
-        units.any(|(at, unit)| self.carries(at) && !is_back(unit) && !self.is_repaired(plan, at))
+        units.any(|(at, unit)| self.carries(at) && !is_back(unit) && !self.keeps_new_image(plan, at))
     }
 
     /// Applies one event.

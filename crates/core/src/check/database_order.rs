@@ -15,7 +15,7 @@ pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Opt
         (
             Severity::Error,
             format!("{data}, and its update order is start-first: two servers would run on one data directory"),
-            "`f` (`--stop-first`) makes this plan stop the old server first".to_owned(),
+            "`U` (`--stop-first`) makes this plan stop the old server first".to_owned(),
         )
     } else if policy.rolls_back_start_first && policy.on_failure == FailureAction::Rollback {
         (

@@ -13,6 +13,7 @@ mod registry;
 pub(crate) mod removed_secrets;
 pub mod replicas;
 pub mod rollback_without_registry;
+pub(crate) mod rollout_end;
 mod room;
 pub mod running_image_checks;
 mod tags;

@@ -6,7 +6,7 @@ pub mod one_shot;
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::image_check_input::{FindingWithoutSubject, subject};
-use crate::check::replicas::is_left_over;
+use crate::check::rollout_end::is_left_over;
 use crate::check::{ReplacementOrder, room};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::is_equivalent;

@@ -1,10 +1,9 @@
 //! Checks of another number of replicas: a rollout that any edit would resume, data that two tasks must not share, room
 //! for the new tasks, and who sets the number again.
 
-use std::time::Duration;
-
 use super::image_check_input::{FindingWithoutSubject, subject};
 use super::planned_update::one_shot;
+use super::rollout_end::is_left_over;
 use super::room::{listed, remedy};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::short;
@@ -12,16 +11,11 @@ use crate::sanitize::clean;
 use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
-    TaskState, UpdatePolicy, UpdateState, admits, is_postgres, shared_database,
+    UpdateState, admits, is_postgres, shared_database,
 };
 use crate::time::Time;
 use crate::world::World;
 
-/// The time on top of the service's monitor period after which a rollout without an outdated task is over, whatever the
-/// engine reports: if the leader is lost, it never clears `updating`.
-pub(crate) const LATE: Duration = Duration::from_secs(10);
-/// The time in which the end of a task is reported.
-const REPORTED: Duration = Duration::from_secs(3);
 /// The largest number of new tasks that are placed to find out whether they fit.
 const PLACED: u64 = 1000;
 
@@ -83,34 +77,6 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     let tasks = if to == 0 { "after a stop, every task would start" } else { "the engine would start more tasks" };
     let message = format!("{what}: {tasks} with the image `{}`", clean(&short(service.image())));
     Some(FindingWithoutSubject::new(Severity::Error, Code::RolloutActive, message, hint))
-}
-
-/// Returns the time after its start in which the engine counts the end of a new task as a failure: it extends the monitor
-/// period beyond the update delay (seen on 28.5).
-pub(crate) fn monitor_time(policy: &UpdatePolicy) -> Duration {
-    if policy.delay >= policy.monitor { policy.delay + Duration::from_secs(1) } else { policy.monitor }
-}
-
-/// Returns how long the last new task must have run until a rollout is taken for over, although the engine says `updating`.
-/// The engine also waits for the update delay after the last batch, but replaces no task any more unless one ends.
-pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
-    policy.monitor + if policy.delay > REPORTED { REPORTED } else { LATE }
-}
-
-/// Returns whether a rollout has nothing left to do although the engine still reports `updating`: all tasks are of the
-/// present template, and have run for longer than the engine watches them.
-pub(super) fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
-    let number = |value: &Option<serde_json::Value>| value.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
-    let watched = watch_time(&service.policy);
-    let is_done = |task: &Task| {
-        task.state == TaskState::Running
-            && task.image == service.image()
-            && number(&task.places.force.value) == number(&service.places.force.value)
-            && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
-            && task.since.is_some_and(|since| now.since(since) > watched)
-    };
-    let mut wanted = tasks.iter().filter(|task| task.desired <= TaskState::Running).peekable();
-    wanted.peek().is_some() && wanted.all(is_done)
 }
 
 /// Returns an error if more than one task would write to the same database.

@@ -59,7 +59,7 @@ pub(super) fn check(
         let message = format!("start-first needs room for one more task, and no node has it: {}", listed(&refusals));
         let hint = match order {
             ReplacementOrder::StartFirstChosen => "leave start-first off: the old task then makes room for the new one",
-            _ if service.exclusive => "`f` (`--stop-first`) makes this plan stop the old task first, which makes room",
+            _ if service.exclusive => "`U` (`--stop-first`) makes this plan stop the old task first, which makes room",
             // With another order, the present rollout would stop tasks that still run well.
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
                 "free room on a node first: another edit of the service would spread the image of its present rollout"

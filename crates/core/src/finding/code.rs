@@ -287,7 +287,7 @@ codes! {
     DatabaseStartFirst = "database-start-first", "error; warning if only Docker's automatic rollback has that order":
         "The update order of a database is start-first: the new server would start on the data directory of the old one. That holds for a volume for each slot too, because the new task has the same slot. `--allow` overrides this, except for pgEdge instances.";
         "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers would run on one data directory";
-        "Press `f` in the plan, or add `--stop-first`; and set `order: stop-first` in the stack file.";
+        "Press `U` in the plan, or add `--stop-first`; and set `order: stop-first` in the stack file.";
         "Dokploy/dokploy issue 4560; confirmed on Docker Engine 28.5.2";
     SharedStorage = "shared-storage", "warning":
         "The tasks write to bind mounts or named volumes: a new task shares them with the present ones, or finds those of its own node.";
@@ -322,8 +322,8 @@ codes! {
         "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
     OtherEdit = "other-edit", "warning":
-        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it. pinnace changes images only, so new tasks would have that edit too.";
-        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost it its 1 running task";
+        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. pinnace changes images only, so new tasks would have that edit too.";
+        "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost the only running task";
         "Undo that edit. `docker service rollback` does it as long as no other update has followed.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
     NotTheImage = "not-the-image", "warning":

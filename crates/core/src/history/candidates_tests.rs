@@ -107,6 +107,7 @@ impl HistorySample {
             from_ran: false,
             from_failed: false,
             undoes_rollback: false,
+            changes_data: false,
             tasks: Vec::new(),
             rest: self.service.rest.clone(),
             engine_rolls_back: false,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::finding::Code;
 use crate::image::same;
-use crate::journal::{ChangeState, UnitState};
+use crate::journal::{ChangeEntry, ChangeState, UnitState};
 use crate::plan::Unit;
 use crate::swarm::HealthState;
 use crate::swarm::{GroupKey, GroupKind};
@@ -120,14 +120,20 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
     let now = world.heard.unwrap_or_default();
     let tasks = || world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
     let mut runs: Vec<ProvenRun> = Vec::new();
-    let failures = world.image_failures(&service.id, world.tasks(&service.id), now).into_iter();
-    let mut failed: Vec<Option<Time>> =
-        failures.filter(|task| same(image, &task.image)).map(|task| task.since.or(task.created)).collect();
+    let mut failures = world.image_failures(&service.id, world.tasks(&service.id), now);
+    failures.retain(|task| same(image, &task.image));
+    let warned = change_despite_edit(world, group, service, image);
+    let is_since = |task: &&&Task| warned.is_some_and(|change| task.created >= change.slot.created);
+    if let Some(template) = failures.iter().filter(is_since).min_by_key(|task| task.created).map(|task| &task.rest) {
+        // They have the template that the change was warned of.
+        failures.retain(|task| task.rest != *template);
+    }
+    let mut failed: Vec<Option<Time>> = failures.iter().map(|task| task.since.or(task.created)).collect();
     let mut missing: Vec<Option<Time>> =
         tasks().filter(|task| task.lacked_its_image()).map(|task| task.since).collect();
-    // The engine forgets failed tasks, five a slot.
+    // The engine forgets failed tasks, five a slot. Those of a warned change may have been remembered before its record was read.
     let remembered = world.memory().last_failure(&service.id, image);
-    failed.extend(remembered.filter(|_| !came_despite_edit(world, group, service, image)).map(Some));
+    failed.extend(remembered.filter(|_| warned.is_none()).map(Some));
     let is_current = same(image, service.image());
     for task in tasks() {
         let Some(length) = run_time(task, service, now) else { continue };
@@ -174,12 +180,19 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
     found
 }
 
-/// Returns whether the newest change to an image was applied despite a warning about another edit. Failures may have been
-/// remembered before its record was read.
-fn came_despite_edit(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    let mut plans = world.history(group).newest_first().filter_map(|entry| Some(&entry.record.as_ref()?.plan));
+/// Returns the newest change to an image, if it was applied despite a warning about another edit and did not succeed.
+fn change_despite_edit<'a>(
+    world: &'a World,
+    group: &GroupKey,
+    service: &Service,
+    image: &str,
+) -> Option<&'a ChangeEntry> {
     let is_to_it = |unit: &Unit| unit.service_id == service.id && unit.edits_image() && same(image, &unit.to.image);
-    plans.find(|plan| plan.units.iter().any(is_to_it)).is_some_and(|plan| plan.finds(Code::OtherEdit, &service.name))
+    world.history(group).newest_first().find_map(|entry| {
+        let plan = &entry.record.as_ref()?.plan;
+        let has_failed = entry.unit_state(plan.units.iter().position(is_to_it)?) != UnitState::Done;
+        Some((has_failed && plan.finds(Code::OtherEdit, &service.name)).then_some(entry))
+    })?
 }
 
 /// Returns whether another instance of the same database runs the image well: all of them run the same program on copies
@@ -270,7 +283,7 @@ fn journal_says(
         let is_last = (at + 1..units.len()).all(|later| entry.unit_state(later) == UnitState::Untouched);
         // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
         let is_kept = |(at, unit): (usize, &Unit)| match entry.unit_state(at) {
-            UnitState::Done => unit.replaces_failing(),
+            UnitState::Done => unit.keeps_new_image(),
             state => matches!(state, UnitState::Untouched | UnitState::RolledBack),
         };
         let change = match entry.slot.labels.state {

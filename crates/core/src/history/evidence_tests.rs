@@ -148,6 +148,7 @@ fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: Unit
         from_ran: false,
         from_failed: false,
         undoes_rollback: false,
+        changes_data: false,
         extra: serde_json::Map::new(),
     };
     let plan = Plan {

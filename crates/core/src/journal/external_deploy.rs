@@ -69,6 +69,7 @@ impl ExternalDeploy {
             from_ran: false,
             from_failed: false,
             undoes_rollback: false,
+            changes_data: false,
             tasks: Vec::new(),
             extra,
         }

@@ -136,7 +136,8 @@ impl<'a> RemedySearch<'a> {
                 "switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
                  new one runs. Each task is then down while it is replaced"
             ),
-            format!("docker service update --update-order stop-first {}", quoted(&service.name)),
+            // Without new tasks, the engine stops the old one and leaves the one that waits pending (seen on 28.5).
+            format!("docker service update --update-order stop-first --force {}", quoted(&service.name)),
         ))
     }
 

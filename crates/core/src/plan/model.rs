@@ -251,6 +251,9 @@ pub struct Unit {
     /// Set if a rollback replaced the new image before: the unit takes that rollback back.
     #[serde(default, skip_serializing_if = "is_false")]
     pub undoes_rollback: bool,
+    /// Set if the new image has a version that changes the service's data: the image before may not read it afterwards.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub changes_data: bool,
     /// The tasks on a node that is drained, with their predicted fates; since format version 2.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tasks: Vec<TaskForecast>,

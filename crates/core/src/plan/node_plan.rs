@@ -167,6 +167,7 @@ impl<'a> Planner<'a> {
             from_ran: false,
             from_failed: false,
             undoes_rollback: false,
+            changes_data: false,
             tasks,
             extra: serde_json::Map::new(),
         });

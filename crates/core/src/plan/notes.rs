@@ -5,6 +5,7 @@ use super::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use super::planner::Planner;
 use super::unit_planning::matches_target;
 use crate::check::planned_update::one_shot;
+use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
 use crate::plan::{CredentialOrigin, PlanKind, Unit};
@@ -31,7 +32,9 @@ impl Planner<'_> {
         notes.extend(end.or_else(|| policy_note(service, effect.restarts)));
         notes.extend(self.order_note(service, starts_first));
         notes.extend(self.credentials_note(&target.image, service, credentials));
-        notes.push(self.undo_note(service));
+        let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
+        let again = if runs_again && self.kind != PlanKind::Rollback { ", which runs the old job again" } else { "" };
+        notes.push(self.undo_note(service) + again);
         notes.retain(|note| !note.is_empty());
         notes
     }
@@ -110,8 +113,10 @@ impl Planner<'_> {
         if self.manner.replacing == UpdateOrderOption::StopFirst && service.policy.start_first {
             let note = if starts_first {
                 "stays start-first: its tasks cannot clash"
+            } else if service.policy.on_failure == FailureAction::Rollback {
+                "stop-first stays in its update policy, unless Docker rolls back automatically: that restores start-first"
             } else {
-                "stop-first stays in its update policy, also after a rollback"
+                "stop-first stays in its update policy, also if pinnace rolls back"
             };
             return Some(note.to_owned());
         }
@@ -146,7 +151,13 @@ impl Planner<'_> {
 
     /// Notes which units keep the new image if a later one fails. The last one has none after it.
     pub(super) fn note_kept(&mut self) {
-        let is_kept = |unit: &&mut Unit| unit.replaces_failing();
+        let jumps =
+            self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
+        let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
+        for unit in self.units.iter_mut().filter(|unit| unit.action.is_active()) {
+            unit.changes_data = unit.from.image != unit.to.image && jumps.contains(&&unit.service);
+        }
+        let is_kept = |unit: &&mut Unit| unit.keeps_new_image();
         let active = self.units.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
         // The rollback of a rollback is never automatic.
         for unit in active.filter(is_kept).filter(|_| self.kind != PlanKind::Rollback) {

@@ -113,10 +113,9 @@ impl Planner<'_> {
             self.wants.extend(self.unread(service));
         }
         let mut reasons = vec![reason];
-        // The warning about an edit says it better.
-        if way.source == CandidateSource::EnginePrevious && world.other_edit(service).is_none() {
-            // A stack deploy writes the image into a label too.
-            let is_news = |part: &&SpecDifference| part.names != [STACK_IMAGE];
+        if way.source == CandidateSource::EnginePrevious {
+            // An edit of the task template has a warning, and a stack deploy writes the image into a label too.
+            let is_news = |part: &&SpecDifference| !part.is_in_template() && part.names != [STACK_IMAGE];
             let others: Vec<SpecDifference> = service.previous_differs.iter().filter(is_news).cloned().collect();
             if !others.is_empty() {
                 reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));

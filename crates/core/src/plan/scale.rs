@@ -189,6 +189,7 @@ impl Planner<'_> {
             from_ran: self.runs_well(service),
             from_failed: self.is_failing(service),
             undoes_rollback: false,
+            changes_data: false,
             tasks: Vec::new(),
             extra: serde_json::Map::new(),
         });

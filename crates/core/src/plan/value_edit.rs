@@ -21,9 +21,10 @@ impl Unit {
         self.edits_image() && self.from.image == self.to.image && digest_of(&self.to.image).is_some()
     }
 
-    /// Returns whether the image before was failing: after another unit's failure, this one is not returned to it automatically.
-    pub(crate) fn replaces_failing(&self) -> bool {
-        self.from_failed && self.edits_image()
+    /// Returns whether the unit, once it is done, is not rolled back automatically after another unit's failure: the image
+    /// before was failing, or may not read the data any more.
+    pub(crate) fn keeps_new_image(&self) -> bool {
+        (self.from_failed || self.changes_data) && self.edits_image()
     }
 
     /// Returns the number of replicas before and after, if the unit sets it.

@@ -42,7 +42,7 @@ pub(crate) struct Database<'a> {
     service: &'a Service,
     /// The product of its image, else of one of its mounts.
     product: Option<&'static Product>,
-    /// Set if its image or its labels say so, and not only the target of a mount.
+    /// Set if its image, its variables or its labels say so, and not only the target of a mount.
     is_server: bool,
 }
 
@@ -66,14 +66,18 @@ impl MemberRole {
 }
 
 impl<'a> Database<'a> {
-    /// Recognizes a database by the labels of pgEdge, the label `pinnace.role`, the name of its image, or the folder that it
+    /// Recognizes a database by the labels of pgEdge, the label `pinnace.role`, the name of its image, the variable `PGDATA`, or the folder that it
     /// writes to.
     pub(crate) fn of(service: &'a Service) -> Option<Self> {
         let is_database = |product: &&Product| product.is_database;
         let of_image = ImageRef::parse(service.image()).ok().and_then(|image| Product::of_image(&image));
         let of_image = of_image.filter(is_database);
         let of_mount = || service.storage.iter().find_map(product_in);
-        let is_server = of_image.is_some() || is_postgres(service) || MemberRole::of(service) != MemberRole::Unknown;
+        let has_data_variable = service.names.environment.iter().any(|name| name == "PGDATA");
+        let is_server = of_image.is_some()
+            || has_data_variable
+            || is_postgres(service)
+            || MemberRole::of(service) != MemberRole::Unknown;
         let product = of_image.or_else(of_mount);
         (is_server || product.is_some()).then_some(Self { service, product, is_server })
     }

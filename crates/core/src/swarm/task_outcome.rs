@@ -78,6 +78,11 @@ impl Task {
         self.state == TaskState::Rejected && is_about_image(&self.error)
     }
 
+    /// Returns whether it could not start because a secret or a config of its spec was removed (seen on 28.5).
+    pub(crate) fn lacked_a_secret(&self) -> bool {
+        ["from secret store", "from config store"].iter().any(|text| self.error.contains(text))
+    }
+
     /// Returns whether its node is known to be why it failed: it never started a container of the image, or another program has
     /// a port that the task publishes.
     pub(crate) fn was_refused_by_its_node(&self) -> bool {

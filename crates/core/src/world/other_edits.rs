@@ -12,7 +12,7 @@ use crate::swarm::{
 };
 use crate::time::Time;
 
-/// An edit of a service's task template with which no task is known to have run well.
+/// An edit of a service's task template, besides its image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OtherEdit {
     /// The edited parts; empty if the engine has forgotten the template before.
@@ -102,12 +102,32 @@ impl World {
         let parts = match compared {
             Some((now, before)) => now.differences(before),
             // The engine keeps five tasks a slot: a crash loop soon leaves only the previous spec.
-            None => service.previous_differs.iter().filter(|part| part.is_in_template()).cloned().collect(),
+            None => previous_edits(service),
         };
         if parts.is_empty() && !self.has_warned_of_edit(service) {
             return None;
         }
         Some(OtherEdit { parts, docker_undoes: is_previous_spec_good(service, &all) })
+    }
+
+    /// Returns the edit of a service's template since an earlier image ran; `None` if that image has run with the present
+    /// template too, or if the engine does not show which one it had.
+    pub(crate) fn edit_since(&self, service: &Service, image: &str) -> Option<OtherEdit> {
+        let all = by_template(service, self.tasks(&service.id), self.heard.unwrap_or_default());
+        let has_run = |task: &&Task| same(image, &task.image) && !task.failed() && task.had_its_image();
+        let present = all.iter().find(|runs| runs.is_present(service));
+        if present.is_some_and(|runs| runs.tasks.iter().any(has_run)) {
+            return None;
+        }
+        let is_previous = service.previous.as_ref().is_some_and(|previous| same(&previous.image, image));
+        let last = self.tasks(&service.id).iter().filter(has_run).max_by_key(|task| task.created);
+        let parts = match present.and_then(|runs| runs.parts).zip(last.and_then(|task| task.parts.as_deref())) {
+            Some((now, before)) => now.differences(before),
+            None if is_previous => previous_edits(service),
+            None => return None,
+        };
+        let docker_undoes = is_previous && is_previous_spec_good(service, &all);
+        (!parts.is_empty()).then_some(OtherEdit { parts, docker_undoes })
     }
 
     /// Counts the tasks that run well with the present image and template of a service.
@@ -121,7 +141,7 @@ impl World {
     /// Returns the failed tasks, among all of a service, that count against their images: a node had the image, and the
     /// failure did not come with another edit.
     pub(crate) fn image_failures<'a>(&self, service: &str, tasks: &'a [Task], now: Time) -> Vec<&'a Task> {
-        let failed = |task: &&Task| task.failed() && !task.lacked_its_image();
+        let failed = |task: &&Task| task.failed() && !task.lacked_its_image() && !task.lacked_a_secret();
         self.without_other_edits(service, tasks, now, failed)
     }
 
@@ -161,12 +181,40 @@ impl World {
     }
 }
 
+/// Returns the parts of the task template that the last update changed.
+fn previous_edits(service: &Service) -> Vec<SpecDifference> {
+    service.previous_differs.iter().filter(|part| part.is_in_template()).cloned().collect()
+}
+
 /// Returns whether the engine's previous spec has another template, and ran well, or at least is not known to have failed.
 fn is_previous_spec_good(service: &Service, all: &[TemplateRuns<'_>]) -> bool {
     let (Some(template), Some(previous)) = (&service.previous_template, &service.previous) else { return false };
     let is_of_it = |task: &&Task| task.rest.as_deref() == Some(template) && task.image == previous.image;
     let tasks = || all.iter().flat_map(|runs| runs.tasks.iter().copied());
-    let good: Vec<&Task> = all.iter().flat_map(|runs| runs.good.iter().copied()).collect();
+    let earlier = all.iter().filter(|runs| !runs.is_present(service));
+    let good: Vec<&Task> = earlier.flat_map(|runs| runs.good.iter().copied()).collect();
     let its: Vec<&Task> = tasks().filter(is_of_it).collect();
     good.iter().any(is_of_it) || (!its.iter().any(|task| task.failed()) && (!its.is_empty() || good.is_empty()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample;
+    use crate::world::Observation;
+
+    #[test]
+    fn a_removed_secret_is_not_the_fault_of_the_image() {
+        let service = sample::service("web", "r/web:1");
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        for (error, counts) in [
+            ("starting container failed: unable to get secret from secret store: secret x1 not found", false),
+            ("starting container failed: unable to get config from config store: config x1 not found", false),
+            ("task: non-zero exit (1)", true),
+        ] {
+            let tasks = [Task { error: error.into(), ..sample::task("1", &service, "a", TaskState::Failed, 5) }];
+            assert_eq!(world.image_failures(&service.id, &tasks, sample::NOW).len(), usize::from(counts), "{error}");
+        }
+    }
 }

@@ -22,6 +22,8 @@ const PRUNING: Duration = Duration::from_secs(10);
 
 /// The reason why an automatic rollback leaves units as they are.
 const KEPT: &str = "not rolled back, because the image before was failing";
+/// The same, for a unit whose new version changed the data.
+const KEPT_FOR_DATA: &str = "not rolled back, because the image before may not read the data any more";
 
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -337,11 +339,13 @@ impl ChangeRun {
             plan.units.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
         }
         let mut sum = format!("{}: {}", state.label(), summary(&plan));
-        if !kept.is_empty() {
-            sum = format!("{sum}; {KEPT}");
-        }
         for unit in kept {
-            self.emit(ChangeEventKind::Noted { unit: *unit, text: KEPT.to_owned() });
+            let changes_data = self.record.plan.units.get(*unit).is_some_and(|unit| unit.changes_data);
+            let why = if changes_data { KEPT_FOR_DATA } else { KEPT };
+            if !sum.contains(why) {
+                sum = format!("{sum}; {why}");
+            }
+            self.emit(ChangeEventKind::Noted { unit: *unit, text: why.to_owned() });
         }
         let text = sum.clone();
         self.write(move |labels| {

@@ -325,6 +325,7 @@ fn unit((service, member, from, to): &(&str, &str, &str, &str)) -> Unit {
         from_ran: false,
         from_failed: false,
         undoes_rollback: false,
+        changes_data: false,
         tasks: Vec::new(),
         extra: serde_json::Map::new(),
     }

@@ -46,13 +46,14 @@ fn a_paste_that_is_too_long_is_refused_as_a_whole() {
 }
 
 #[test]
-fn a_log_line_of_any_length_is_cut_and_says_so() {
+fn the_longest_log_line_is_kept_whole_for_searches() {
     let mut state = console(120, 40, fixture::seen(fixture::bad_night(0), fixture::six_nodes(), Vec::new()));
     press(&mut state, "l");
     fixture::send_log(&mut state, vec![fixture::log_line(None, "1", &"x".repeat(1_000_000))], false);
     let Some(Screen::Logs(logs)) = state.screens.last() else { panic!() };
     let text = logs.lines.shown().next().unwrap().entry.text.as_str();
-    assert!(text.ends_with("x… (1 MB in all)") && text.len() < 10_000);
+    assert_eq!(text.len(), 1_000_000);
+    assert!(crate::screens::lines_of(&state).iter().any(|line| line.contains(&"x".repeat(60))));
 }
 
 #[test]

@@ -320,7 +320,8 @@ pub fn applied(mut state: State) -> State {
         Effect::Apply { plan, .. } => Some(plan.id.clone()),
         _ => None,
     });
-    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
+    let plan = plan.unwrap_or_else(|| panic!("not applied:\n{}", crate::screens::lines_of(&state).join("\n")));
+    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan, change: CHANGE.into() });
     let units = match state.screens.last() {
         Some(Screen::Change(_)) => state.clusters[ClusterId::FIRST].local_changes[0].plan.units.len(),
         other => panic!("{other:?}"),
@@ -351,6 +352,7 @@ fn phase(state: &mut State, unit: usize, phase: UnitStep, milliseconds: i64) {
 /// The change with its first unit waiting for the new task.
 pub fn working(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
+    phase(&mut state, 1, UnitStep::Verify, 100);
     at_work(&mut state, 1);
     state
 }

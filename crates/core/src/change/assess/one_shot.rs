@@ -1,7 +1,7 @@
 //! Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
 
 use super::{UnitObservation, UnitVerdict, paused_without_fault};
-use crate::check::replicas::monitor_time;
+use crate::check::rollout_end::monitor_time;
 use crate::swarm::{FailureAction, RestartCondition, Task, TaskState, share_slot};
 use crate::time::span;
 

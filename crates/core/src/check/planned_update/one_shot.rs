@@ -4,7 +4,7 @@
 //! a failure, and pauses or rolls back (seen on Docker Engine 28.5).
 
 use crate::check::image_check_input::FindingWithoutSubject;
-use crate::check::replicas::monitor_time;
+use crate::check::rollout_end::monitor_time;
 use crate::finding::{Code, Severity};
 use crate::sanitize::quoted;
 use crate::swarm::{FailureAction, RestartCondition, Service, Task, TaskState, tasks_by_slot};

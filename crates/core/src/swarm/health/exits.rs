@@ -1,9 +1,14 @@
 //! Tasks that ended with exit code 0 although they should run on: none failed, and yet they are missing.
 
+use std::time::Duration;
+
 use super::crashes::has_crashed;
 use super::{HealthInput, HealthState, RECOVERED, STALLED, TaskError};
 use crate::swarm::{RestartCondition, Task, TaskState};
 use crate::time::span;
+
+/// The time by which the tasks of a one-shot that is never restarted may end apart.
+const UNEVEN: Duration = Duration::from_secs(3600);
 
 impl HealthInput<'_> {
     /// Returns the state of a service whose tasks are missing because the newest ones ended with exit code 0; `None` if
@@ -30,7 +35,17 @@ impl HealthInput<'_> {
     /// Returns why a task that ended with exit code 0, and that the restart condition leaves at that, is taken for a server's.
     pub(super) fn server_sign(&self, task: &Task) -> Option<String> {
         let stays_down = task.state == TaskState::Complete && self.service.restart != RestartCondition::Any;
-        stays_down.then(|| self.service.server_sign(task, self.tasks)).flatten()
+        stays_down.then(|| self.service.server_sign(task, self.tasks).or_else(|| self.outlived(task))).flatten()
+    }
+
+    /// Says for how long other tasks of the same spec have outlived one, if that is too long for the tasks of a one-shot.
+    fn outlived(&self, ended: &Task) -> Option<String> {
+        // Scheduled one-shots have the condition `none`, and may take much longer on one node than on another.
+        let limit = if self.service.restart == RestartCondition::None { UNEVEN } else { self.stuck };
+        let since = self.now.since(ended.since?);
+        let is_sibling = |task: &Task| self.is_running(task) && self.is_current(task) && task.since <= ended.since;
+        let is_outlived = since >= limit && self.is_current(ended) && self.wanted().any(is_sibling);
+        (is_outlived && !self.is_job()).then(|| format!("its other tasks have run on for {}", span(since)))
     }
 
     /// Describes the end of a server's task that the swarm takes for a success, and so does not replace.
@@ -105,6 +120,29 @@ mod tests {
 
     fn health(service: &Service, tasks: &[Task]) -> Health {
         assess(service, tasks, &BTreeMap::from([("a-id".to_owned(), sample::node("a"))]), sample::NOW, STUCK)
+    }
+
+    #[test]
+    fn a_task_that_its_siblings_outlive_is_missing() {
+        let nodes = ["a", "b"].map(|name| (format!("{name}-id"), sample::node(name))).into();
+        for (mode, restart, ago, is_failing) in [
+            (ServiceMode::Global, RestartCondition::OnFailure, 200, true),
+            (ServiceMode::Replicated(2), RestartCondition::OnFailure, 200, true),
+            (ServiceMode::Global, RestartCondition::OnFailure, 20, false),
+            (ServiceMode::Global, RestartCondition::None, 200, false),
+            (ServiceMode::Global, RestartCondition::None, 4000, true),
+        ] {
+            let slots = if mode == ServiceMode::Global { [None, None] } else { [Some(1), Some(2)] };
+            let service = Service { mode, restart, ..sample::service("agent", "r/agent:1") };
+            let ended = sample::task("1", &service, "a", TaskState::Complete, ago);
+            let tasks = [
+                Task { slot: slots[0], desired: TaskState::Shutdown, exit_code: Some(0), ..ended },
+                Task { slot: slots[1], ..sample::task("2", &service, "b", TaskState::Running, 5000) },
+            ];
+            let health = assess(&service, &tasks, &nodes, sample::NOW, STUCK);
+            assert_eq!(health.state == HealthState::Failing, is_failing, "{service:?} {ago}: {health:?}");
+            assert_eq!(health.error.is_some_and(|error| error.text.contains("is not restarted")), is_failing);
+        }
     }
 
     #[test]

@@ -161,6 +161,7 @@ pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     let Some(seen) = shown(state, &screen) else { return ActionOutcome::NotMine };
     let focus = screen.unit.or(seen.focus()).unwrap_or(0);
     let units = seen.progress.units.len();
+    let risks_data = seen.plan.is_some_and(|plan| !seen.progress.with_changed_data(plan).is_empty());
     match action {
         // Nothing failed, so the next unit needs no confirmation.
         Action::ContinuePastFailure | Action::ResumeContinue
@@ -174,7 +175,7 @@ pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
                 return ActionOutcome::Open(NavigationTarget::Plan(cluster, goal));
             }
         }
-        Action::Rollback | Action::ResumeRollBack if seen.is_left_open() || seen.is_rollback() => {
+        Action::Rollback | Action::ResumeRollBack if seen.is_left_open() || seen.is_rollback() || risks_data => {
             ask(state, OperatorCommand::RollBack);
         }
         Action::Rollback | Action::ResumeRollBack => order(state, OperatorCommand::RollBack, effects),

@@ -141,7 +141,10 @@ impl PlanList {
         let cursor = items.get(chosen).cloned().unwrap_or_default();
         let rows = usize::from(area.height);
         let page = if lines.len() > rows { rows.saturating_sub(1) } else { rows };
-        let top = window(&cursor, page, lines.len());
+        // What stands above the units must be read first, so it stays in view as long as the cursor does.
+        let plan = &screen.shown.plan;
+        let is_below_it = screen.at < plan.units.len() && cursor.start < page && plan.findings.iter().any(is_about_all);
+        let top = if is_below_it { 0 } else { window(&cursor, page, lines.len()) };
         Self { lines, items, chosen, top, page }
     }
 }
