@@ -146,7 +146,7 @@ impl Progress {
     }
 
     /// Returns whether a unit is done, and only an order returns it to the image before.
-    pub fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
+    pub(crate) fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
         self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::keeps_new_image)
     }
 

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::sample;
+use crate::swarm::TaskState;
 use crate::swarm::{ServiceMode, UpdateStatus, WritableMount};
 use crate::world::Observation;
 

@@ -307,6 +307,9 @@ fn a_pause_names_what_else_needs_attention() {
     let paused = || {
         let mut state = scenario::scaled(200, 60, "storefront-n2-host-3", "left d");
         found(&mut state, &pinned(PG, '1'), '1');
+        // The tag of one instance has no version, so the plan reads it from the image.
+        assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
+        found(&mut state, WRONG, '6');
         state = scenario::applied(state);
         event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Done });
         event(&mut state, ChangeEventKind::Asked { question: Question::StepPause });

@@ -320,8 +320,7 @@ pub fn applied(mut state: State) -> State {
         Effect::Apply { plan, .. } => Some(plan.id.clone()),
         _ => None,
     });
-    let plan = plan.unwrap_or_else(|| panic!("not applied:\n{}", crate::screens::lines_of(&state).join("\n")));
-    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan, change: CHANGE.into() });
+    send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
     let units = match state.screens.last() {
         Some(Screen::Change(_)) => state.clusters[ClusterId::FIRST].local_changes[0].plan.units.len(),
         other => panic!("{other:?}"),

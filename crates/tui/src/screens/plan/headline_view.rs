@@ -254,6 +254,8 @@ fn waits(screen: &PlanState) -> String {
     let word = match wants.iter().next() {
         Some(FactQuery::Tasks(_)) => "past tasks",
         Some(FactQuery::Record(_)) => "an earlier change",
+        Some(FactQuery::ImageInfo(_)) => "the versions in the images",
+        Some(FactQuery::Secret { .. }) => "secrets and configs",
         _ => "the journal",
     };
     format!("reading {word} …")
