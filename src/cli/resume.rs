@@ -67,17 +67,8 @@ pub async fn run(
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
-    let changed = Progress::of_slot(&slot, record.plan.units.len()).with_changed_data(&record.plan);
-    if let (OperatorCommand::RollBack, Some(unit), false) = (order, changed.first(), how.ack.warnings) {
-        let older = change::image_at(&unit.from.image);
-        return Err(Failure {
-            message: format!(
-                "not rolled back: the newer server of {} has run, and {older} may not read its data",
-                unit.service
-            ),
-            hint: "add `--ack` to roll back all the same, or use `--keep`".into(),
-            exit: Exit::Choice,
-        });
+    if order == OperatorCommand::RollBack && !how.ack.warnings {
+        no_data_changed(&slot, &record)?;
     }
     let returns = order.returns_to_what_ran(&record.plan);
     let questions = if returns { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
@@ -90,6 +81,18 @@ pub async fn run(
     let start = ExecutionStart::Resume { slot: Box::new(slot), record: Box::new(record.clone()), order: Some(order) };
     let options = apply::options(&session, &record.plan.group, how, identity::operator());
     apply::follow(&session, &record.plan, start, options, json).await
+}
+
+/// Checks that no newer server of the change has run on data that its image before may not read.
+fn no_data_changed(slot: &ChangeSlot, record: &ChangeRecord) -> Result<(), Failure> {
+    let changed = Progress::of_slot(slot, record.plan.units.len()).with_changed_data(&record.plan);
+    let Some(unit) = changed.first() else { return Ok(()) };
+    let (service, older) = (&unit.service, change::image_at(&unit.from.image));
+    Err(Failure {
+        message: format!("not rolled back: the newer server of {service} has run, and {older} may not read its data"),
+        hint: "add `--ack` to roll back all the same, or use `--keep`".into(),
+        exit: Exit::Choice,
+    })
 }
 
 fn order(choice: ResumeChoice) -> Option<OperatorCommand> {

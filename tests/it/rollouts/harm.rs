@@ -22,6 +22,7 @@ fn a_start_first_database_gets_one_server_at_a_time() {
         spec["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==node-1"]});
         let container = &mut spec["TaskTemplate"]["ContainerSpec"];
         container["Command"] = json!(["sh", "-c", SERVER]);
+        container["StopSignal"] = json!("SIGTERM");
         let source = format!("{name}-{{{{.Task.Slot}}}}");
         container["Mounts"] = json!([{"Type": "volume", "Source": source, "Target": "/var/lib/postgresql/data"}]);
         vec![spec]

@@ -19,8 +19,9 @@ pub(crate) fn monitor_time(policy: &UpdatePolicy) -> Duration {
 
 /// Returns how long the last new task must have run until a rollout is taken for over, although the engine says `updating`.
 /// The engine also waits for the update delay after the last batch, but replaces no task any more unless one ends.
+/// A short delay is waited for, so that the engine has ended its rollout when a change does.
 pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
-    policy.monitor + if policy.delay > REPORTED { REPORTED } else { LATE }
+    policy.monitor + if policy.delay > LATE { REPORTED } else { policy.delay + LATE }
 }
 
 /// Returns whether a rollout has nothing left to do although the engine still reports `updating`: all tasks are of the

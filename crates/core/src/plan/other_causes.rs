@@ -68,7 +68,7 @@ fn risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
         0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
         1 => "this plan does not undo that, and may cost the only running task".to_owned(),
-        running => format!("this plan does not undo that, and may cost all {running} running tasks"),
+        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
     }
 }
 
