@@ -11,7 +11,6 @@ use super::args::{Args, CompletionShell};
 use super::image_completion;
 use super::session::{Failure, usage};
 use super::{Exit, Out};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::docker::{Docker, EndpointInputs};
 
@@ -122,7 +121,7 @@ async fn groups_and_services(docker: Docker) -> Option<Vec<(String, String)>> {
         let group = GroupKey::of(service);
         (group.name.clone(), group.kind.as_str().to_owned())
     }));
-    names.shared_sort();
+    names.sort();
     names.dedup_by(|one, other| one.0 == other.0);
     Some(names)
 }

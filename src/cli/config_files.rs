@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use super::args::CommonArgs;
 use super::clusters::known_names;
 use super::session::{Failure, usage};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_engine::private_files::read_text;
 use pinnace_tui::config::{Config, ConfigTexts, ConfigWarning, SourceText, load};
 
@@ -70,7 +69,7 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
         let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
         let is_toml = |path: &PathBuf| path.extension().is_some_and(|end| end == "toml") && path.is_file();
         let mut files: Vec<PathBuf> = files.filter(is_toml).collect();
-        files.shared_sort();
+        files.sort();
         files.truncate(MOST);
         files.iter().filter_map(|path| text(path, &mut unread)).collect()
     };

@@ -14,7 +14,6 @@ use pinnace_core::image::RefError;
 use pinnace_core::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
 use pinnace_core::journal::short_id;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
 use pinnace_core::world::Observation;
 
@@ -49,7 +48,7 @@ pub async fn run(stage: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure
     let ask = |(at, choice)| async move { (at, search_cluster(stage, choice, subject).await) };
     let running: FuturesUnordered<_> = choose(stage)?.into_iter().enumerate().map(ask).collect();
     let mut all: Vec<(usize, Option<ClusterSearch>)> = running.collect().await;
-    all.shared_sort_by_key(|(at, _)| *at);
+    all.sort_by_key(|(at, _)| *at);
     let mut all: Vec<ClusterSearch> = all.into_iter().filter_map(|(_, one)| one).collect();
     if stage.common.context.is_empty() {
         all = all.into_iter().fold(Vec::new(), |mut kept: Vec<ClusterSearch>, one| {

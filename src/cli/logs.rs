@@ -13,7 +13,6 @@ use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuff
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector::{self, NameMatchError};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::size::size;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::wire::v1::LogLineOutput;
@@ -202,7 +201,7 @@ fn sort(lines: &mut [LogEntry]) {
         line.at = line.at.or(before);
         before = line.at;
     }
-    lines.shared_sort_by_key(|line| line.at);
+    lines.sort_by_key(|line| line.at);
 }
 
 fn output(line: &LogEntry, late: bool) -> LogLineOutput {

@@ -11,7 +11,6 @@ use super::clusters::{self, ClusterChoice};
 use super::session::{CliContext, Failure, Session, usage};
 use super::{Exit, Out, verb};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
@@ -101,7 +100,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         answers.push((at, answer));
     }
     drop(running);
-    answers.shared_sort_by_key(|(at, _)| *at);
+    answers.sort_by_key(|(at, _)| *at);
     let exit = exit_of(answers.iter().map(|(_, answer)| answer.exit()));
     let holes: Vec<String> =
         answers.iter().filter(|(_, answer)| answer.is_hole()).map(|(_, answer)| clean(&answer.cluster)).collect();

@@ -11,7 +11,6 @@ use pinnace_core::image::digest_of;
 use pinnace_core::journal::{GroupHistory, short_id};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, member_of};
 use pinnace_core::swarm::{Health, HealthState};
 use pinnace_core::swarm::{Node, Service};
@@ -56,7 +55,7 @@ fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
 
 fn nodes_by_name(world: &World) -> Vec<&Node> {
     let mut nodes: Vec<&Node> = world.nodes.values().collect();
-    nodes.shared_sort_by_key(|node| (&node.hostname, &node.id));
+    nodes.sort_by_key(|node| (&node.hostname, &node.id));
     nodes
 }
 
@@ -88,7 +87,7 @@ pub fn status(cluster: &str, world: &World, only: Option<&GroupKey>) -> StatusOu
         .filter_map(|service| Some((service, world.health(&service.id)?)))
         .map(|(service, health)| (health.state, row(service, health)))
         .collect();
-    services.shared_sort_by(|(a_state, a), (b_state, b)| {
+    services.sort_by(|(a_state, a), (b_state, b)| {
         (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
     });
     StatusOutput {

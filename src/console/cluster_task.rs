@@ -12,7 +12,6 @@ use super::event_loop::MsgSender;
 use super::external_deploys::tell_earlier_events;
 use super::start::ConsoleCluster;
 use futures_util::FutureExt as _;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::observe::{OperatorAttention, observe};
@@ -60,7 +59,7 @@ impl ClusterTask {
                 if cluster == shown { StartTurn::First(answered.clone()) } else { StartTurn::Later(first.clone()) };
             (cluster, Arc::new(Self::start(handle, inbox, cluster, (parts, turn), state.map(Path::to_owned))))
         };
-        ClusterId::numbered(clusters).map(start).collect_map()
+        ClusterId::numbered(clusters).map(start).collect()
     }
 
     /// Starts the observer; it connects in its turn if the cluster is open, else when it gets the signal.
@@ -99,19 +98,16 @@ impl ClusterTask {
             opened.notify_one();
         }
         let (signal, watched, known) = (Arc::clone(&opened), remote.clone(), swarm.clone());
-        handle.spawn(
-            async move {
-                if let Some(mut first) = first {
-                    let _ = tokio::time::timeout(HEAD_START, first.wait_for(|has_answered| *has_answered)).await;
-                }
-                signal.notified().await;
-                tokio::join!(
-                    observe(watched.clone(), attended, tell),
-                    tell_earlier_events(watched, known, cluster, earlier)
-                );
+        handle.spawn(async move {
+            if let Some(mut first) = first {
+                let _ = tokio::time::timeout(HEAD_START, first.wait_for(|has_answered| *has_answered)).await;
             }
-            .boxed(),
-        );
+            signal.notified().await;
+            tokio::join!(
+                observe(watched.clone(), attended, tell),
+                tell_earlier_events(watched, known, cluster, earlier)
+            );
+        });
         Self { name: parts.name, cluster: remote, attention, silent, swarm, opened }
     }
 

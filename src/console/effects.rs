@@ -76,7 +76,7 @@ impl EffectRunner {
     ) -> Self {
         let clusters = ClusterTask::start_all(&handle, &inbox, clusters, shown, state.as_deref());
         let (keeping, queue) = mpsc::unbounded_channel();
-        let keeper = handle.spawn(keep_drafts(queue, inbox.clone()).boxed());
+        let keeper = handle.spawn(keep_drafts(queue, inbox.clone()));
         Self {
             handle,
             inbox,
@@ -189,9 +189,8 @@ impl EffectRunner {
         }
     }
 
-    /// Starts a task. All are boxed: the runtime needs 2 kB of code for each type of future.
     pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
-        self.handle.spawn(work.boxed())
+        self.handle.spawn(work)
     }
 
     fn record_external(&self, cluster: ClusterId, records: Vec<ChangeRecord>) {

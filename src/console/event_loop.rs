@@ -243,16 +243,13 @@ pub(super) fn has_shell() -> bool {
 pub fn watch_size(handle: &Handle, inbox: MsgSender) -> io::Result<()> {
     let _entered = handle.enter();
     let mut changes = signal(SignalKind::window_change())?;
-    handle.spawn(
-        async move {
-            while changes.recv().await.is_some() {
-                if size().is_ok_and(|size| !inbox.send(Msg::Resize(size))) {
-                    return;
-                }
+    handle.spawn(async move {
+        while changes.recv().await.is_some() {
+            if size().is_ok_and(|size| !inbox.send(Msg::Resize(size))) {
+                return;
             }
         }
-        .boxed(),
-    );
+    });
     Ok(())
 }
 
@@ -266,16 +263,13 @@ pub fn watch_signals(handle: &Handle, inbox: &MsgSender) -> io::Result<()> {
     for (kind, msg) in all.chain([(stop, Msg::Suspend), (go_on, Msg::Continued)]) {
         let mut signals = signal(kind)?;
         let inbox = inbox.clone();
-        handle.spawn(
-            async move {
-                while signals.recv().await.is_some() {
-                    if !inbox.send_signal(msg.clone()) {
-                        return;
-                    }
+        handle.spawn(async move {
+            while signals.recv().await.is_some() {
+                if !inbox.send_signal(msg.clone()) {
+                    return;
                 }
             }
-            .boxed(),
-        );
+        });
     }
     Ok(())
 }

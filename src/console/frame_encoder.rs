@@ -10,7 +10,6 @@
 use ratatui::buffer::Cell;
 use ratatui::style::{Color, Modifier};
 
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::widgets::width::width;
 
@@ -180,7 +179,7 @@ impl FrameEncoder {
                 || (run.is_blank && style.ground == run.style.ground && !style.modifiers.intersects(ON_BLANKS))
         };
         let mut by_style: Vec<&CellRun> = runs.iter().collect();
-        by_style.shared_sort_by_key(|run| styles.iter().position(|style| draws(style, run)));
+        by_style.sort_by_key(|run| styles.iter().position(|style| draws(style, run)));
         let by_style = FrameText::write(by_style.into_iter(), self.depth);
         if by_style.len() < in_place.len() { by_style } else { in_place }
     }

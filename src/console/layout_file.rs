@@ -11,9 +11,9 @@ use super::effects::notice;
 use super::event_loop::MsgSender;
 use futures_util::FutureExt as _;
 use pinnace_core::finding::Severity;
-use pinnace_engine::blocking::run_blocking;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
 use pinnace_tui::remembered::RememberedLayout;
+use tokio::task::spawn_blocking;
 
 /// The name of the file.
 const NAME: &str = "console.json";
@@ -44,25 +44,18 @@ impl LayoutWriter {
     /// Starts the task; it writes nothing before the first change.
     pub fn start(handle: &Handle, folder: PathBuf, inbox: MsgSender) -> Self {
         let (newest, mut changes) = watch::channel(String::new());
-        let task = handle.spawn(
-            async move {
-                // An order that was given before the end is still carried out.
-                while changes.changed().await.is_ok() {
-                    let (folder, text) = (folder.clone(), changes.borrow_and_update().clone());
-                    let write = move || private_folder(&folder).and_then(|()| replace(&folder.join(NAME), &text));
-                    let written = run_blocking(write).await;
-                    if let Ok(Err(error)) = written {
-                        let text = format!("cannot save the layout of the console: {error}");
-                        inbox.send(notice(
-                            Severity::Warning,
-                            text,
-                            "the next console begins with the usual one".into(),
-                        ));
-                    }
+        let task = handle.spawn(async move {
+            // An order that was given before the end is still carried out.
+            while changes.changed().await.is_ok() {
+                let (folder, text) = (folder.clone(), changes.borrow_and_update().clone());
+                let write = move || private_folder(&folder).and_then(|()| replace(&folder.join(NAME), &text));
+                let written = spawn_blocking(write).await;
+                if let Ok(Err(error)) = written {
+                    let text = format!("cannot save the layout of the console: {error}");
+                    inbox.send(notice(Severity::Warning, text, "the next console begins with the usual one".into()));
                 }
             }
-            .boxed(),
-        );
+        });
         Self { newest, task }
     }
 

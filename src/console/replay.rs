@@ -15,9 +15,9 @@ use super::start::color_depth;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
 use pinnace_core::sanitize::clean;
-use pinnace_engine::blocking::run_blocking;
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::msg::Msg;
+use tokio::task::spawn_blocking;
 
 /// The shortest time between two frames, and the longest one: the clock goes on.
 const FRAME: Duration = Duration::from_millis(50);
@@ -31,7 +31,7 @@ const KEYS: [&str; 4] = ["q quit", "space pause", "+ - speed", "left right 10 s"
 /// If there is no terminal, or writing to it fails.
 pub async fn replay(recording: ScreenRecording, offset: i32) -> io::Result<()> {
     let handle = Handle::current();
-    run_blocking(move || play(&handle, recording, offset)).await?
+    spawn_blocking(move || play(&handle, recording, offset)).await?
 }
 
 fn play(handle: &Handle, recording: ScreenRecording, offset: i32) -> io::Result<()> {

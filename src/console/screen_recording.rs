@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::time::Time;
 
 /// The largest width and height of a recorded screen.
@@ -74,7 +73,7 @@ impl ScreenRecording {
                 None => recording.unreadable.push(number),
             }
         }
-        recording.events.shared_sort_by_key(|event| event.at);
+        recording.events.sort_by_key(|event| event.at);
         Ok(recording)
     }
 

@@ -14,7 +14,6 @@ use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
 use crate::program_log;
 use pinnace_core::finding::Severity;
-use pinnace_engine::blocking::run_blocking;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_tui::config::{ColorDepth, Config, ConfigWarning};
@@ -23,6 +22,7 @@ use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::state::{ClusterState, Notice, State, WriteProtection};
 use pinnace_tui::tour::Tour;
 use pinnace_tui::update::take_in;
+use tokio::task::spawn_blocking;
 
 /// One of the clusters that the console opens with.
 pub struct ConsoleCluster {
@@ -75,7 +75,7 @@ pub async fn demo(parts: ConsoleSetup) -> io::Result<()> {
 async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
     let handle = Handle::current();
     // The loop blocks while it waits for messages, so it runs on a thread of its own.
-    run_blocking(move || open(&handle, parts, tour)).await?
+    spawn_blocking(move || open(&handle, parts, tour)).await?
 }
 
 /// Returns the state of a cluster that was not observed yet.

@@ -1,7 +1,6 @@
 //! Fuzzy search: scores texts against typed letters that have to occur in the same order, and finds the name
 //! that a mistyped one stands for.
 
-use crate::shared_code::SharedSort as _;
 use nucleo_matcher::pattern::{AtomKind, CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Config, Matcher, Utf32Str};
 use strsim::osa_distance;
@@ -48,7 +47,7 @@ impl Fuzzy {
         if self.pattern.indices(haystack, &mut self.matcher, &mut found).is_none() {
             return Vec::new();
         }
-        found.shared_sort();
+        found.sort();
         found.dedup();
         found.into_iter().filter_map(|at| usize::try_from(at).ok()).collect()
     }

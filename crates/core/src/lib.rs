@@ -31,7 +31,6 @@ pub mod sample;
 pub mod sanitize;
 pub mod secret_reference;
 pub mod selector;
-pub mod shared_code;
 pub mod size;
 pub mod swarm;
 mod tag_scheme;

@@ -1,7 +1,6 @@
 //! Selectors: resolves the names that a person types to groups, members and services.
 
 use crate::plan::Scope;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, GroupKind, Node, member_of};
 use crate::world::World;
 
@@ -99,7 +98,7 @@ pub fn node(world: &World, name: &str) -> Result<String, NameMatchError> {
     }
     one(name, found, String::clone).unwrap_or_else(|| {
         let mut known: Vec<String> = world.nodes.values().map(|node| node.hostname.clone()).collect();
-        known.shared_sort();
+        known.sort();
         known.truncate(12);
         Err(NameMatchError::UnknownNode { name: name.to_owned(), known })
     })

@@ -25,7 +25,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
@@ -225,7 +224,7 @@ impl World {
             if !self.hashes.contains_key(&group) {
                 self.hashes.insert(group.clone(), group.hash());
             }
-            members.shared_sort_by_cached_key(|service| (member_of(service), &service.name));
+            members.sort_by_cached_key(|service| (member_of(service), &service.name));
             self.groups.insert(group, members.iter().map(|service| service.id.clone()).collect());
         }
         self.count_all_missing();

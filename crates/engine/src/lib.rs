@@ -1,7 +1,6 @@
 //! Docker engines, registries, credentials and the journal; a cluster, which is one handle over all of them;
 //! and the use cases of that handle: observe, resolve, execute. Depends on the core crate only.
 
-pub mod blocking;
 pub mod clock;
 pub mod cluster;
 pub mod credentials;

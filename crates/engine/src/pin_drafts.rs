@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use super::clock;
 use super::private_files::{plain, private_folder, read_bytes, replace, safe_name};
-use crate::blocking::run_blocking;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
+use tokio::task::spawn_blocking;
 
 /// The largest size of a draft, in bytes; a larger file was not written by this program.
 const MOST: u64 = 1 << 20;
@@ -76,7 +76,7 @@ impl PinDraftStore {
 }
 
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send + 'static) -> io::Result<T> {
-    run_blocking(work).await.unwrap_or_else(|_| Err(io::Error::other("pinnace is shutting down")))
+    spawn_blocking(work).await.unwrap_or_else(|_| Err(io::Error::other("pinnace is shutting down")))
 }
 
 #[cfg(test)]

@@ -102,7 +102,7 @@ impl BackgroundActivity {
 pub fn keep_moving(sim: &Arc<Sim>, cluster: &str) {
     let sim = Arc::downgrade(sim);
     let mut life = BackgroundActivity::of(cluster, u64::try_from(cluster.len()).unwrap_or(0));
-    crate::spawn(async move {
+    tokio::spawn(async move {
         loop {
             let Some(held) = sim.upgrade() else { return };
             let rest = held.span(u64::try_from(life.rest().as_nanos()).unwrap_or(u64::MAX));

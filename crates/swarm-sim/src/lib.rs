@@ -63,7 +63,7 @@ impl Sim {
         let (moved, _) = watch::channel(world.index());
         let state = Mutex::new(TaskState { world, faults: Faults::default(), awaited: None });
         let sim = Arc::new(Self { state, clock, moved, wake: Arc::new(Notify::new()) });
-        spawn(drive(Arc::downgrade(&sim)));
+        tokio::spawn(drive(Arc::downgrade(&sim)));
         sim
     }
 
@@ -135,10 +135,6 @@ async fn drive(sim: Weak<Sim>) {
     }
 }
 
-/// Starts a task. It is boxed, because the runtime's machinery is compiled again for each type of task.
-fn spawn(work: impl Future<Output = ()> + Send + 'static) -> tokio::task::JoinHandle<()> {
-    tokio::spawn(futures_util::FutureExt::boxed(work))
-}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -73,7 +73,7 @@ pub fn connect(sim: &Arc<Sim>, seat: ServerKind) -> io::Result<DuplexStream> {
         registry_api::reach(sim, name)?;
     }
     let (near, far) = tokio::io::duplex(1 << 20);
-    crate::spawn(connection(Arc::clone(sim), seat, Box::new(far)));
+    tokio::spawn(connection(Arc::clone(sim), seat, Box::new(far)));
     Ok(near)
 }
 
@@ -87,9 +87,9 @@ pub fn listen_unix(sim: Arc<Sim>, seat: ServerKind, path: &Path) -> io::Result<t
         _ => {}
     }
     let listener = UnixListener::bind(path)?;
-    Ok(crate::spawn(async move {
+    Ok(tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            crate::spawn(connection(Arc::clone(&sim), seat.clone(), Box::new(stream)));
+            tokio::spawn(connection(Arc::clone(&sim), seat.clone(), Box::new(stream)));
         }
     }))
 }
@@ -105,10 +105,10 @@ pub async fn listen_tcp(
 ) -> io::Result<(std::net::SocketAddr, tokio::task::JoinHandle<()>)> {
     let listener = TcpListener::bind(address).await?;
     let at = listener.local_addr()?;
-    let task = crate::spawn(async move {
+    let task = tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let _ = stream.set_nodelay(true);
-            crate::spawn(connection(Arc::clone(&sim), seat.clone(), Box::new(stream)));
+            tokio::spawn(connection(Arc::clone(&sim), seat.clone(), Box::new(stream)));
         }
     });
     Ok((at, task))

@@ -1,7 +1,6 @@
 //! The banner: one line under the header for a problem that concerns everything on the screen.
 
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::time::age;
 use pinnace_core::world::{ConnectionState, World};
@@ -30,7 +29,7 @@ fn other_managers(world: &World) -> String {
         .values()
         .filter(|node| node.is_reachable_manager() && node.state == NodeState::Ready && node.id != world.engine.node);
     let mut names: Vec<String> = others.map(|node| clean(&node.hostname)).collect();
-    names.shared_sort();
+    names.sort();
     names.truncate(NAMED);
     names.join(" or ")
 }

@@ -40,7 +40,6 @@ use crate::history::in_force;
 use crate::name_list::join_names;
 use crate::pins::ImageOrigin;
 use crate::registry::FactQuery;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, is_postgres};
 
 /// The number of newest changes whose records are read to judge an image.
@@ -75,7 +74,7 @@ pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) ->
         });
         found.extend(placed);
     }
-    found.shared_sort_by_key(|placed| (placed.at.start, placed.finding.severity));
+    found.sort_by_key(|placed| (placed.at.start, placed.finding.severity));
     found
 }
 

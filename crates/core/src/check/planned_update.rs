@@ -12,7 +12,6 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::is_equivalent;
 use crate::name_list::join_names;
 use crate::sanitize::quoted;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{Availability, COMPONENT, GroupKey, GroupKind, NodeState, STACK_IMAGE};
 use crate::swarm::{EditableFields, NodeLoads, candidates, impossible};
 use crate::swarm::{FailureAction, Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
@@ -119,7 +118,7 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
     // A drained node has no task of a global service, and gets none.
     let is_left_out = |node: &Node| global && node.availability == Availability::Drain;
     let mut candidates: Vec<&Node> = candidates.iter().copied().filter(|node| !is_left_out(node)).collect();
-    candidates.shared_sort_by(|one, other| one.hostname.cmp(&other.hostname));
+    candidates.sort_by(|one, other| one.hostname.cmp(&other.hostname));
     let away: Vec<_> = candidates.iter().filter(|node| !node.takes_tasks()).collect();
     if away.is_empty() {
         return None;
@@ -152,7 +151,7 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     let present: BTreeSet<&String> = tasks.filter_map(|task| task.node.as_ref()).collect();
     let names = |is_meant: &dyn Fn(&&Node) -> bool| {
         let mut names: Vec<&str> = world.nodes.values().filter(is_meant).map(|node| node.hostname.as_str()).collect();
-        names.shared_sort();
+        names.sort();
         join_names(&names, NAMED)
     };
     let accepting = world.candidates(service);

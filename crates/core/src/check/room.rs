@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use super::image_check_input::FindingWithoutSubject;
 use crate::finding::{Code, Severity};
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits,
 };
@@ -85,7 +84,7 @@ pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
         by_reason.entry(refusal.to_string()).or_default().push(&node.hostname);
     }
     let part = |(reason, mut names): (String, Vec<&str>)| {
-        names.shared_sort();
+        names.sort();
         let more = names.len().saturating_sub(MOST);
         names.truncate(MOST);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };

@@ -9,7 +9,6 @@ use crate::image::{ImageRef, Platform};
 use crate::image_tag::constancy;
 use crate::registry::{BASE_NAME, named_base};
 use crate::registry::{FileEntry, FileKind, ImageInfo};
-use crate::shared_code::SharedSort as _;
 use crate::size::size;
 
 /// The maximum number of paths that a message lists for one broken rule.
@@ -59,7 +58,7 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
         }
         ContractViolation { message: format!("{}: {}", platforms.join(", "), breach.message), ..breach }
     }));
-    found.shared_sort();
+    found.sort();
     found.dedup();
     found
 }

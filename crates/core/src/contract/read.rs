@@ -10,7 +10,6 @@ use toml::de::{DeTable, DeValue};
 use super::{CommandRule, Contract, Glob, MetadataRule, UserRule};
 use crate::image::Platform;
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 use crate::size;
 
 const KEYS: &str = "use `description`, `tag`, `immutable`, `platforms`, `size`, `command`, `user`, `base`, `[labels]`, `[annotations]` or `[files]`";
@@ -55,7 +54,7 @@ pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
         reader.mistake(0, "it has no rules, so every image would keep it", "add a rule, such as `immutable = true`");
     }
     let mut mistakes = reader.mistakes;
-    mistakes.shared_sort_by_key(|mistake| (mistake.line, mistake.column));
+    mistakes.sort_by_key(|mistake| (mistake.line, mistake.column));
     if mistakes.is_empty() { Ok(contract) } else { Err(mistakes) }
 }
 

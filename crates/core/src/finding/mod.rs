@@ -4,7 +4,6 @@ mod code;
 
 pub use code::Code;
 
-use crate::shared_code::SharedSort as _;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
@@ -128,7 +127,7 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
         }
     }
     let mut all: Vec<Finding> = all.into_iter().map(|one| one.finding).collect();
-    all.shared_sort_by(|a, b| {
+    all.sort_by(|a, b| {
         (a.severity, !a.leads(), &a.code, &a.subject).cmp(&(b.severity, !b.leads(), &b.code, &b.subject))
     });
     all

@@ -9,7 +9,6 @@ use crate::journal::UnitState;
 use crate::name_list::join_names;
 use crate::plan::CandidateNode;
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, NodeNames};
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::{Time, age};
@@ -44,7 +43,7 @@ pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image
             }
         })
         .collect();
-    nodes.shared_sort_by(|a, b| a.node.cmp(&b.node));
+    nodes.sort_by(|a, b| a.node.cmp(&b.node));
     nodes
 }
 

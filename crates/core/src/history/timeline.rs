@@ -13,7 +13,6 @@ use crate::journal::{
 };
 use crate::plan::{PlanKind, Scope, Unit, UnitAction, plural};
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::time::Time;
 use crate::world::World;
@@ -62,7 +61,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
         Some((group, scope)) => world.history(group).newest_first().filter(|entry| concerns(entry, scope)).collect(),
     };
     if only.is_none() {
-        changes.shared_sort_by_key(|entry| std::cmp::Reverse((entry.slot.created, entry.slot.seq)));
+        changes.sort_by_key(|entry| std::cmp::Reverse((entry.slot.created, entry.slot.seq)));
     }
     let is_wanted = |event: &&ExternalEvent| {
         let is_in_scope = only.is_none_or(|(group, scope)| match event.group() {
@@ -76,7 +75,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
         world.events().iter().filter(is_wanted).map(TimelineEntry::Event).collect();
     if with_incidents {
         events.extend(world.unwatched().iter().map(TimelineEntry::Gap));
-        events.shared_sort_by_key(TimelineEntry::at);
+        events.sort_by_key(TimelineEntry::at);
     }
     // The changes of a group are ordered by their numbers, whatever the clocks say; events are put between them.
     let mut all = Vec::with_capacity(changes.len() + events.len());

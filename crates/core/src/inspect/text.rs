@@ -7,7 +7,6 @@ use crate::check::failure;
 use crate::image_tag::constancy;
 use crate::registry::{BASE_DIGEST, BASE_NAME, BaseStatus};
 use crate::registry::{FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress};
-use crate::shared_code::SharedSort as _;
 use crate::size::size;
 use crate::time::{Time, age};
 
@@ -200,7 +199,7 @@ impl InspectionInput<'_> {
         if others > 0 {
             let mut kinds: Vec<&str> =
                 about.entries.iter().filter(|it| !it.kind.is_empty()).map(|it| it.kind.as_str()).collect();
-            kinds.shared_sort();
+            kinds.sort();
             kinds.dedup();
             lines.push(toned(LineTone::Quiet, "", format!("other entries: {others} ({})", kinds.join(", "))));
         }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, UnitState};
 use crate::plan::ChangeRecord;
-use crate::shared_code::SharedSort as _;
 use crate::time::Time;
 
 /// The age of the last heartbeat after which an owner counts as unresponsive without a wait. An owner writes every few
@@ -190,7 +189,7 @@ impl GroupHistory {
     /// Replaces the group's external deploys by those of all sources, and the images that this machine's log knows.
     pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(String, String)>) {
         self.known_here = known_here;
-        seen.shared_sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
+        seen.sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
         self.seen = Some(seen);
     }
 

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::journal::external_event::{EventAspect, ExternalEvent, ExternalEventKind, ServiceAction};
-use crate::shared_code::{CollectMap as _, SharedSort as _};
 use crate::swarm::Service;
 use crate::time::Time;
 
@@ -19,7 +18,7 @@ pub(crate) struct KnownEvents<'a> {
 impl<'a> KnownEvents<'a> {
     /// Sorts the events of a log, the oldest first.
     pub(crate) fn new(all: &'a [ExternalEvent]) -> Self {
-        Self { all, newest: all.iter().map(|event| (event.subject(), event)).collect_map() }
+        Self { all, newest: all.iter().map(|event| (event.subject(), event)).collect() }
     }
 
     /// Returns the newest known event about an aspect of a service, by its id.
@@ -66,7 +65,7 @@ pub fn unknown_events(mut events: Vec<ExternalEvent>, known: &[ExternalEvent]) -
 /// Adds events in their order of time, and drops those that others correct, and the oldest if they are too many.
 pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>) {
     all.extend(fresh);
-    all.shared_sort_by_key(|event| event.at);
+    all.sort_by_key(|event| event.at);
     drop_corrected(all);
     if all.len() <= MOST {
         return;

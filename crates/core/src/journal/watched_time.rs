@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use crate::shared_code::SharedSort as _;
 use crate::time::Time;
 
 /// The time after which a watcher without a new sign of life has ended: they come once a minute.
@@ -42,7 +41,7 @@ pub fn unwatched(mut watched: Vec<WatchedTime>, now: Time) -> Vec<UnwatchedTime>
             one.until = now;
         }
     }
-    watched.shared_sort();
+    watched.sort();
     watched.push(WatchedTime { from: now, until: now, is_ended: false });
     let (mut gaps, mut covered) = (Vec::new(), None::<Time>);
     for one in watched {

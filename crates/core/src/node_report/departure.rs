@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{Availability, Node, NodeState, Service, ServiceMode, Task, TaskState};
 use crate::time::Time;
 use crate::world::World;
@@ -43,7 +42,7 @@ pub(super) fn moved(world: &World, node: &Node, tasks: &[Task], since: Option<Ti
             found.push(MovedTask { service: service.name.clone(), to });
         }
     }
-    found.shared_sort_by(|one, other| one.service.cmp(&other.service).then_with(|| one.to.cmp(&other.to)));
+    found.sort_by(|one, other| one.service.cmp(&other.service).then_with(|| one.to.cmp(&other.to)));
     found
 }
 

@@ -8,7 +8,6 @@ use toml::de::{DeString, DeTable, DeValue};
 use super::{PinDoc, PinError, PinScope};
 use crate::finding::{Code, Severity};
 use crate::fuzzy::did_you_mean;
-use crate::shared_code::SharedSort as _;
 
 /// The keys at the top of a document.
 const KEYS: &[&str] =
@@ -58,7 +57,7 @@ pub fn read(text: &str) -> PinDoc {
     for (key, value) in unknown {
         doc.unknown(&PinScope::Group, key, value);
     }
-    doc.slips.shared_sort_by_key(|slip| slip.at.start);
+    doc.slips.sort_by_key(|slip| slip.at.start);
     let (mut line, mut counted) = (1, 0);
     for slip in &mut doc.slips {
         line += text.get(counted..slip.at.start).unwrap_or_default().matches('\n').count();

@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::mem::discriminant;
 
-use crate::shared_code::SharedSort as _;
 use crate::swarm::Refusal;
 
 /// Returns the engine's words for a number of nodes that are refused for the same reason.
@@ -33,7 +32,7 @@ pub(super) fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> St
             None => counts.push((refusal, 1)),
         }
     }
-    counts.shared_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
     let parts: Vec<String> = counts.into_iter().map(|(refusal, count)| part(refusal, count)).collect();
     format!("no suitable node ({})", parts.join("; "))
 }

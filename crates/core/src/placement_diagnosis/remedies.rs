@@ -9,7 +9,6 @@ use crate::image::short;
 use crate::registry::Facts;
 use crate::sanitize::clean;
 use crate::sanitize::quoted;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
     member_of, share_slot,
@@ -203,7 +202,7 @@ impl<'a> RemedySearch<'a> {
     fn other_image(&self) -> Option<PlacementRemedy> {
         let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Platform).collect();
         let mut platforms: Vec<String> = nodes.iter().map(|judged| judged.node.platform.to_string()).collect();
-        platforms.shared_sort();
+        platforms.sort();
         platforms.dedup();
         let names = names(nodes.into_iter())?;
         let service = self.service();

@@ -128,5 +128,137 @@ impl Planner<'_> {
 }
 
 #[cfg(test)]
-#[path = "concurrent_changes_tests.rs"]
-mod tests;
+mod tests {
+    use super::*;
+    use crate::journal::{ChangeState, SlotContent, UnitState, slot_name};
+    use crate::plan::{Goal, NodeAction, Plan, PlanDraft, PlanOptions, ReplicaTarget};
+    use crate::sample;
+    use crate::swarm::{Availability, ServiceMode, TaskState};
+    use crate::world::{Observation, World};
+
+    /// Returns a world in which `web` runs on node `a`, and `api` on node `b`.
+    fn world() -> World {
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b", "c"].map(sample::node).to_vec()), sample::NOW);
+        let [web, api] = ["web", "api"].map(|name| sample::service(name, "r/a:1"));
+        world.apply(Observation::Services(vec![web.clone(), api.clone()]), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        for (service, node) in [(web, "a"), (api, "b")] {
+            assert_eq!(service.mode, ServiceMode::Replicated(1));
+            let task = sample::task(&service.name, &service, node, TaskState::Running, 60);
+            world.apply(Observation::Tasks { service: service.id, tasks: vec![task] }, sample::NOW);
+        }
+        world
+    }
+
+    fn planned(world: &World, goal: &Goal) -> PlanDraft {
+        crate::plan::plan(goal, &PlanOptions::default(), world, &sample::unanswered(&["r/a:1"]), sample::NOW)
+    }
+
+    fn node(name: &str, action: NodeAction) -> Goal {
+        Goal::nodes(vec![format!("{name}-id")], action)
+    }
+
+    fn scale(service: &str, to: u64) -> Goal {
+        let group = GroupKey { kind: GroupKind::Service, name: service.to_owned() };
+        Goal::Scale { group, replicas: [(service.to_owned(), ReplicaTarget::Count(to))].into() }
+    }
+
+    /// Returns the slot of a change with this plan.
+    fn slot(plan: &Plan, state: ChangeState, owner: &str) -> ChangeSlot {
+        let labels = SlotContent {
+            group: plan.group.to_string(),
+            owner: owner.to_owned(),
+            beat: 0,
+            state,
+            units: vec![UnitState::Untouched; plan.units.len()],
+            post: None,
+            by: "ann".into(),
+            why: String::new(),
+            at: None,
+            sum: String::new(),
+            home: String::new(),
+            extra: [].into(),
+        };
+        let written = labels.write(plan.v, &plan.group.hash(), "0199");
+        ChangeSlot::read("config", 1, None, &slot_name(&plan.group, 1), &written).unwrap()
+    }
+
+    #[test]
+    fn changes_of_the_same_tasks_are_found_both_ways() {
+        use ChangeState::{Detached, Done, Running};
+        let drain = node("a", NodeAction::Drain);
+        for (open, state, owner, goal, is_shared) in [
+            (scale("web", 2), Running, "x", drain.clone(), true),
+            (drain.clone(), Running, "x", scale("web", 2), true),
+            (scale("api", 2), Running, "x", drain.clone(), false),
+            (drain.clone(), Running, "x", scale("api", 2), false),
+            (drain.clone(), Done, "x", scale("web", 2), false),
+            // It was released before its first update.
+            (drain.clone(), Detached, "", scale("web", 2), false),
+            (node("a", NodeAction::Demote), Running, "x", scale("web", 2), false),
+            (scale("web", 2), Running, "x", node("a", NodeAction::Pause), false),
+        ] {
+            let (mut world, context) = (world(), format!("{open:?} {state:?}, then {goal:?}"));
+            let plan = planned(&world, &open).plan;
+            assert!(plan.active().next().is_some(), "{context}");
+            let slot = slot(&plan, state, owner);
+            world.apply(Observation::Slots(vec![slot.clone()]), sample::NOW);
+            let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
+            let wants = planned(&world, &goal).wants;
+            assert!(!wants.is_empty() || !is_shared, "its record is read first: {context}");
+            let seen = Observation::Record { change: "0199".into(), record: Some(Box::new(record.clone())) };
+            world.apply(seen, sample::NOW);
+            let draft = planned(&world, &goal);
+            assert_eq!(draft.wants, [].into(), "{context}");
+            let finding = draft.plan.findings.iter().find(|finding| finding.is(Code::ConcurrentChange));
+            let found = Interference::of_change((goal.group(), &draft.plan.units), &slot, Some(&record));
+            assert_eq!((finding.is_some(), found.is_some()), (is_shared, is_shared), "{context}");
+            if let (Some(finding), Some(found)) = (finding, found) {
+                assert!(found.is_named_in(&finding.message), "{}", finding.message);
+            }
+        }
+    }
+
+    #[test]
+    fn a_change_is_found_while_it_replaces_the_only_task_on_a_node() {
+        let mut world = world();
+        let plan = planned(&world, &scale("web", 2)).plan;
+        let record = ChangeRecord { v: plan.v, change: "0199".into(), plan, extra: serde_json::Map::new() };
+        let slot = slot(&record.plan, ChangeState::Running, "x");
+        world.apply(Observation::Slots(vec![slot]), sample::NOW);
+        world.apply(Observation::Record { change: "0199".into(), record: Some(Box::new(record)) }, sample::NOW);
+        let web = world.services["web-id"].clone();
+        let mut old = world.tasks("web-id")[0].clone();
+        old.desired = TaskState::Shutdown;
+        let mut next = sample::task("next", &web, "a", TaskState::Preparing, 1);
+        next.desired = TaskState::Ready;
+        world.apply(Observation::Tasks { service: web.id, tasks: vec![old, next] }, sample::NOW);
+        let findings = planned(&world, &node("a", NodeAction::Drain)).plan.findings;
+        assert!(findings.iter().any(|finding| finding.is(Code::ConcurrentChange)), "{findings:?}");
+    }
+
+    #[test]
+    fn a_node_that_left_is_named_with_the_reason() {
+        let unit = planned(&world(), &scale("web", 2)).plan.units.remove(0);
+        let nodes = |name: &str, change: fn(&mut Node)| {
+            let mut nodes = ["a", "b", "c"].map(sample::node).to_vec();
+            change(nodes.iter_mut().find(|node| node.hostname == name).unwrap());
+            nodes
+        };
+        let drained: fn(&mut Node) = |node| node.availability = Availability::Drain;
+        for (now, wanted) in [
+            (nodes("a", |_| ()), None),
+            (nodes("b", drained), None),
+            // It keeps its tasks.
+            (nodes("a", |node| node.availability = Availability::Pause), None),
+            (nodes("a", drained), Some("it was drained")),
+            (nodes("a", |node| node.state = NodeState::Down), Some("it is down")),
+            (nodes("a", |node| node.hostname = "d".into()), Some("it left the swarm")),
+        ] {
+            let found: Vec<String> = Interference::of_nodes(&unit, &now).iter().map(Interference::describe).collect();
+            let wanted = wanted.map(|why| format!("a no longer runs tasks of web: {why}"));
+            assert_eq!(found, wanted.into_iter().collect::<Vec<_>>());
+        }
+    }
+}

@@ -10,7 +10,6 @@ use super::task_forecast::{OtherInstances, TaskFate, TaskForecast};
 use super::unit_planning::matches_target;
 use crate::check::listed;
 use crate::registry::FactQuery;
-use crate::shared_code::CollectMap as _;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
 };
@@ -43,8 +42,8 @@ impl<'a> DrainForecast<'a> {
         let moving = tasks.filter(|(service, task)| moves(forecast.without_room(service, task).0));
         forecast.movers = moving.map(|(service, _)| service).collect();
         let services: BTreeMap<&str, &Service> =
-            forecast.movers.iter().map(|service| (service.id.as_str(), *service)).collect_map();
-        forecast.fits = services.into_iter().map(|(id, service)| (id, forecast.fit(service))).collect_map();
+            forecast.movers.iter().map(|service| (service.id.as_str(), *service)).collect();
+        forecast.fits = services.into_iter().map(|(id, service)| (id, forecast.fit(service))).collect();
         forecast
     }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::{TaskFate, TaskForecast, Unit};
 use crate::image::{digest_of, short};
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 
 /// Tasks with the same fate for the same reason, in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +55,7 @@ impl Unit {
     pub fn forecast_lines(&self) -> Vec<ForecastLine> {
         let mut groups: Vec<(&TaskForecast, Vec<(String, usize)>)> = Vec::new();
         let mut tasks: Vec<&TaskForecast> = self.tasks.iter().collect();
-        tasks.shared_sort_by(|one, other| {
+        tasks.sort_by(|one, other| {
             let key = |task: &TaskForecast| (task.fate, !task.label().1, task.returns_with.is_none(), task.reason());
             key(one).cmp(&key(other)).then_with(|| one.service.cmp(&other.service))
         });

@@ -16,8 +16,6 @@ mod model;
 mod node_notes;
 mod node_plan;
 mod node_removal;
-#[cfg(test)]
-mod node_tests;
 mod notes;
 mod options;
 mod other_causes;
@@ -28,8 +26,6 @@ mod rollback;
 mod saved;
 mod scale;
 mod task_forecast;
-#[cfg(test)]
-mod tests;
 mod unit_checks;
 mod unit_order;
 mod unit_planning;

@@ -373,16 +373,10 @@ pub struct ChangeRecord {
     /// The change's id, a `UUIDv7`.
     pub change: String,
     /// The complete plan.
-    #[serde(deserialize_with = "plan_by_value")]
     pub plan: Plan,
     /// Keys that this version does not know.
     #[serde(flatten)]
     pub extra: UnknownKeys,
-}
-
-/// Reads a plan from generic JSON: its reader takes 50 kB of the program for each kind of source.
-fn plan_by_value<'de, D: serde::Deserializer<'de>>(source: D) -> Result<Plan, D::Error> {
-    serde_json::from_value(serde_json::Value::deserialize(source)?).map_err(serde::de::Error::custom)
 }
 
 #[cfg(test)]

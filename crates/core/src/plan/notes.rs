@@ -9,7 +9,6 @@ use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
 use crate::plan::{CredentialOrigin, PlanKind, Unit};
-use crate::shared_code::SharedSort as _;
 use crate::size::size;
 use crate::swarm::member_of;
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState};
@@ -47,7 +46,7 @@ impl Planner<'_> {
         let hosts = |tasks: &[&Task]| {
             let nodes = tasks.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
             let mut names: Vec<&str> = nodes.map(|node| node.hostname.as_str()).collect();
-            names.shared_sort();
+            names.sort();
             names.dedup();
             match names.len() {
                 0 => String::new(),

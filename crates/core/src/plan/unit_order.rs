@@ -5,7 +5,6 @@ use super::planner::Planner;
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
 use crate::name_list::join_names;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
 
 /// The most members that a finding names.
@@ -18,21 +17,19 @@ impl<'a> Planner<'a> {
         let world = self.world;
         let role = |unit: &Unit| world.services.get(&unit.service_id).map_or(MemberRole::Unknown, MemberRole::of);
         if self.group.kind == GroupKind::Database {
-            self.units.shared_sort_by_cached_key(|unit| {
-                (unit.member.clone(), role(unit), unit.node.clone(), unit.service.clone())
-            });
+            self.units
+                .sort_by_cached_key(|unit| (unit.member.clone(), role(unit), unit.node.clone(), unit.service.clone()));
         } else {
             // The members change places with each other; all other services keep theirs.
             for places in self.databases(|_| true) {
                 let mut members: Vec<Unit> = places.iter().map(|at| self.units[*at].clone()).collect();
-                members.shared_sort_by_key(role);
+                members.sort_by_key(role);
                 places.into_iter().zip(members).for_each(|(at, unit)| self.units[at] = unit);
             }
         }
         let order = &self.manner.order;
         if !order.is_empty() {
-            self.units
-                .shared_sort_by_key(|unit| order.iter().position(|id| *id == unit.service_id).unwrap_or(order.len()));
+            self.units.sort_by_key(|unit| order.iter().position(|id| *id == unit.service_id).unwrap_or(order.len()));
         }
     }
 

@@ -3,7 +3,6 @@
 use serde::Deserialize;
 
 use crate::sanitize::clean;
-use crate::shared_code::SharedSort as _;
 
 /// The packages of each platform of an image; none if it has no index, which is where builders attach them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,7 +53,7 @@ impl Package {
         let read: SpdxStatement = serde_json::from_slice(statement)?;
         let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };
         let mut packages: Vec<Self> = read.predicate.packages.into_iter().map(package).collect();
-        packages.shared_sort();
+        packages.sort();
         packages.dedup();
         Ok(packages)
     }

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::image::ImageRef;
 use crate::image_tag::Version;
-use crate::shared_code::SharedSort as _;
 use crate::time::Time;
 
 /// The component whose images are keyed by PostgreSQL and Spock version.
@@ -230,7 +229,7 @@ impl VersionManifest {
             .filter_map(|entry| Some((Version::parse(&entry.version)?, entry)))
             .filter(|(version, _)| version.major() == postgres.major() && version > postgres)
             .collect();
-        found.shared_sort_by(|a, b| b.0.cmp(&a.0));
+        found.sort_by(|a, b| b.0.cmp(&a.0));
         found.into_iter().map(|(_, entry)| entry).collect()
     }
 }

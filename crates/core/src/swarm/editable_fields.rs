@@ -4,7 +4,6 @@ use serde_json::Value;
 
 use super::{EditableFields, SpecField};
 use crate::image::Platform;
-use crate::shared_code::SharedSort as _;
 
 /// The JSON pointer of the image reference in a service spec.
 pub const IMAGE: &str = "/TaskTemplate/ContainerSpec/Image";
@@ -34,7 +33,7 @@ pub(crate) const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";
 pub(crate) fn with_image(now: &EditableFields, image: &str, platforms: Option<&[Platform]>) -> EditableFields {
     let mut list: Vec<&Platform> =
         platforms.unwrap_or_default().iter().filter(|platform| !platform.is_unknown()).collect();
-    list.shared_sort();
+    list.sort();
     list.dedup();
     let written = |platform: &&Platform| match platform.architecture.as_str() {
         "arm" => serde_json::json!({ "OS": platform.os }),

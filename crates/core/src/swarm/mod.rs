@@ -52,7 +52,6 @@ use serde::{Deserialize, Serialize};
 
 use super::image::Platform;
 use super::time::Time;
-use crate::shared_code::CollectMap as _;
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,7 +109,7 @@ impl Node {
 
 /// Returns nodes by their ids.
 pub fn nodes_by_id(nodes: Vec<Node>) -> BTreeMap<String, Node> {
-    nodes.into_iter().map(|node| (node.id.clone(), node)).collect_map()
+    nodes.into_iter().map(|node| (node.id.clone(), node)).collect()
 }
 
 /// The mode of a service, with the number of wanted tasks.

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use super::{Service, ServiceMode, Task};
-use crate::shared_code::SharedSort as _;
 
 /// The key of a series of tasks: a slot number, or a node id for global services.
 pub(crate) type TaskSlotKey<'a> = (Option<u64>, Option<&'a str>);
@@ -22,6 +21,6 @@ pub fn share_slot(service: &Service, one: &Task, other: &Task) -> bool {
 /// Returns the tasks of each slot of a service, newest first.
 pub(crate) fn tasks_by_slot<'t>(service: &Service, tasks: &'t [Task]) -> Vec<Vec<&'t Task>> {
     let mut tasks: Vec<&Task> = tasks.iter().collect();
-    tasks.shared_sort_by_key(|task| (slot_key(service, task), Reverse(task.created)));
+    tasks.sort_by_key(|task| (slot_key(service, task), Reverse(task.created)));
     tasks.chunk_by(|one, other| share_slot(service, one, other)).map(<[_]>::to_vec).collect()
 }

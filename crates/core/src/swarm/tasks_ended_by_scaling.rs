@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use super::{Task, TaskState};
-use crate::shared_code::SharedSort as _;
 
 /// The largest number of slots that the engine sorts by a stable algorithm. Above it, equal slots may come in any order.
 const MOST: usize = 12;
@@ -32,7 +31,7 @@ pub(crate) fn scale_down(tasks: &[Task], from: u64, to: u64) -> Option<ScaleDown
         return None;
     }
     let mut slots: Vec<Vec<&Task>> = by_number.into_values().collect();
-    slots.shared_sort_by_key(|tasks| !tasks.iter().any(|task| task.state == TaskState::Running));
+    slots.sort_by_key(|tasks| !tasks.iter().any(|task| task.state == TaskState::Running));
     // What has no node, or an old and a new task, ends first.
     let mut on_node: BTreeMap<&str, usize> = BTreeMap::new();
     let mut ranked: Vec<(usize, Vec<&Task>)> = Vec::new();
@@ -45,7 +44,7 @@ pub(crate) fn scale_down(tasks: &[Task], from: u64, to: u64) -> Option<ScaleDown
         });
         ranked.push((rank, tasks));
     }
-    ranked.shared_sort_by_key(|(rank, _)| *rank);
+    ranked.sort_by_key(|(rank, _)| *rank);
     let kept = usize::try_from(to).unwrap_or(usize::MAX).min(ranked.len());
     let ends = ranked.split_off(kept);
     Some(ScaleDown { ends: by_slot(ends), stays: by_slot(ranked) })
@@ -53,7 +52,7 @@ pub(crate) fn scale_down(tasks: &[Task], from: u64, to: u64) -> Option<ScaleDown
 
 fn by_slot(slots: Vec<(usize, Vec<&Task>)>) -> Vec<&Task> {
     let mut tasks: Vec<&Task> = slots.into_iter().flat_map(|(_, tasks)| tasks).collect();
-    tasks.shared_sort_by_key(|task| task.slot);
+    tasks.sort_by_key(|task| task.slot);
     tasks
 }
 

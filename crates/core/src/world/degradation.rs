@@ -3,7 +3,6 @@
 use super::{CallHealth, ConnectionState, FailedWrite, SlowAnswers, World};
 use crate::name_list::join_names;
 use crate::plan::ManagerVotes;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::Node;
 
 /// The most managers that a text names.
@@ -92,7 +91,7 @@ impl CutOff {
         }
         let lost = nodes.filter(|node| node.is_lost_manager());
         let mut others: Vec<_> = lost.map(|node| (node.hostname.clone(), node.address.clone())).collect();
-        others.shared_sort();
+        others.sort();
         Some(Self { leader: leader.hostname.clone(), others })
     }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::World;
 use crate::image::Platform;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{GroupKey, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates};
 use crate::time::Time;
 
@@ -50,7 +49,7 @@ impl World {
         if hosts.is_empty() && !service.constraints.is_empty() {
             hosts = self.candidates(service).into_iter().map(|node| node.hostname.clone()).collect();
         }
-        hosts.shared_sort();
+        hosts.sort();
         hosts.dedup();
         hosts
     }

@@ -7,7 +7,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
-use crate::shared_code::SharedSort as _;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
 
@@ -50,7 +49,7 @@ impl World {
 /// Returns for each task when the next one of its series was created.
 fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
     let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
-    newest_first.shared_sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
+    newest_first.sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
     let mut times = vec![None; tasks.len()];
     for (&(next_at, next), &(at, task)) in newest_first.iter().zip(newest_first.iter().skip(1)) {
         if next.series() == task.series() {

@@ -10,7 +10,6 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::{Redacted, RegistryCredential};
-use pinnace_core::shared_code::CollectMap as _;
 
 /// Docker's key for Docker Hub among credentials.
 const HUB: &str = "https://index.docker.io/v1/";
@@ -44,7 +43,7 @@ impl DockerCredentialConfig {
         let value = value.map_err(|error| format!("no JSON at line {}", error.line()))?;
         let member = |name: &str| value.get(name).filter(|member| !member.is_null());
         let map = |name: &str| match member(name) {
-            Some(Value::Object(map)) => Ok(map.iter().map(|(key, value)| (key.clone(), value.clone())).collect_map()),
+            Some(Value::Object(map)) => Ok(map.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
             Some(_) => Err(format!("`{name}` is no object")),
             None => Ok(BTreeMap::new()),
         };

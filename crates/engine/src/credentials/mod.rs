@@ -214,4 +214,251 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+    use std::path::PathBuf;
+
+    use base64::engine::general_purpose::STANDARD;
+
+    use super::*;
+
+    fn basic(user: &str, password: &str) -> RegistryCredential {
+        RegistryCredential::Basic { user: user.into(), password: Redacted::new(password) }
+    }
+
+    fn with_config(json: &str) -> (tempfile::TempDir, CredentialStore) {
+        let home = tempfile::tempdir().unwrap();
+        std::fs::write(home.path().join("config.json"), json).unwrap();
+        let credentials = CredentialStore::read(home.path());
+        (home, credentials)
+    }
+
+    fn helper(folder: &Path, name: &str, script: &str) {
+        let path = folder.join(format!("docker-credential-{name}"));
+        std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    #[tokio::test]
+    async fn entries_of_auths() {
+        let auth = |text: &str| STANDARD.encode(text);
+        let (_home, credentials) = with_config(&format!(
+            r#"{{"auths": {{
+            "https://index.docker.io/v1/": {{"auth": "{}"}},
+            "ghcr.io": {{"username": "u", "password": "p:q"}},
+            "https://quay.io/v2/": {{"auth": "{}", "identitytoken": "refresh"}},
+            "10.77.0.1:5001": {{"auth": "{}"}},
+            "token.example": {{"registrytoken": "bearer"}},
+            "empty.example": {{}},
+            "bad.example": {{"auth": "!!!"}},
+            "odd.example": 7
+        }}}}"#,
+            auth("hub:secret"),
+            auth("x:y"),
+            auth("pinnace:s3cret~pass?>x:~"),
+        ));
+        assert_eq!(credentials.get("docker.io").await, Ok(Some(basic("hub", "secret"))));
+        assert_eq!(credentials.get("index.docker.io").await, Ok(Some(basic("hub", "secret"))));
+        assert_eq!(credentials.get("ghcr.io").await, Ok(Some(basic("u", "p:q"))));
+        assert_eq!(credentials.get("quay.io").await, Ok(Some(RegistryCredential::Identity(Redacted::new("refresh")))));
+        assert_eq!(credentials.get("10.77.0.1:5001").await, Ok(Some(basic("pinnace", "s3cret~pass?>x:~"))));
+        assert_eq!(
+            credentials.get("token.example").await,
+            Ok(Some(RegistryCredential::Token(Redacted::new("bearer"))))
+        );
+        assert_eq!(credentials.get("empty.example").await, Ok(None));
+        assert_eq!(credentials.get("10.77.0.1").await, Ok(None), "another port is another registry");
+        let said = |host: &'static str| {
+            let credentials = credentials.clone();
+            async move { credentials.get(host).await.unwrap_err().to_string() }
+        };
+        let unread = |host: &str, why: &str| {
+            format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}")
+        };
+        assert_eq!(said("bad.example").await, unread("bad.example", "`auth` is not base64"));
+        assert_eq!(said("odd.example").await, unread("odd.example", "the entry is no object"));
+    }
+
+    #[tokio::test]
+    async fn config_json_as_docker_reads_it() {
+        let (good, old) = (STANDARD.encode("fresh:good"), STANDARD.encode("old:stale"));
+        let wrapped = format!("{}\\n{}\\n", &good[..5], &good[5..]);
+        let fresh = Ok(Some(basic("fresh", "good")));
+        for (json, host, expected) in [
+            ("", "r:1", Ok(None)),
+            (" \n", "r:1", Ok(None)),
+            ("null", "r:1", Ok(None)),
+            (r#"{"auths":null,"credHelpers":null,"credsStore":null}"#, "r:1", Ok(None)),
+            (
+                &format!(r#"{{"auths":{{"r:1":{{"auth":"{good}","email":null,"identitytoken":null}}}}}}"#),
+                "r:1",
+                fresh.clone(),
+            ),
+            (&format!(r#"{{"auths":{{"r:1":{{"auth":"{wrapped}"}}}}}}"#), "r:1", fresh.clone()),
+            (&format!(r#"{{"auths":{{"r:1":{{"auth":"{good}"}},"x":7}}}} trailing"#), "r:1", fresh.clone()),
+            // An empty helper switches the store off for its registry.
+            (
+                &format!(
+                    r#"{{"credsStore":"none-such","credHelpers":{{"r:1":""}},"auths":{{"r:1":{{"auth":"{good}"}}}}}}"#
+                ),
+                "r:1",
+                fresh.clone(),
+            ),
+            // The exact key before the one with a scheme and a path, in whatever order they stand.
+            (
+                &format!(r#"{{"auths":{{"http://r:1/v1/":{{"auth":"{old}"}},"r:1":{{"auth":"{good}"}}}}}}"#),
+                "r:1",
+                fresh.clone(),
+            ),
+            (&format!(r#"{{"auths":{{"https://r:1/v2/":{{"auth":"{good}"}}}}}}"#), "r:1", fresh.clone()),
+            (
+                &format!(
+                    r#"{{"auths":{{"docker.io":{{"auth":"{old}"}},"https://index.docker.io/v1/":{{"auth":"{good}"}}}}}}"#
+                ),
+                "docker.io",
+                fresh.clone(),
+            ),
+            (&format!(r#"{{"auths":{{"r:1/team":{{"auth":"{good}"}}}}}}"#), "r:1", fresh.clone()),
+            // Docker's log-in with a browser leaves such entries.
+            (
+                &format!(r#"{{"auths":{{"https://index.docker.io/v1/access-token":{{"auth":"{old}"}}}}}}"#),
+                "docker.io",
+                Ok(None),
+            ),
+        ] {
+            let (_home, credentials) = with_config(json);
+            assert_eq!(credentials.get(host).await, expected, "{json}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_key_with_a_path_serves_below_that_path_only() {
+        let entry = |user: &str| serde_json::json!({"username": user, "password": "p"});
+        let json = serde_json::json!({"auths": {
+            "quay.io/team": entry("team"), "quay.io/team/db": entry("db"), "https://quay.io": entry("all")
+        }});
+        let (_home, credentials) = with_config(&json.to_string());
+        for (image, user) in [
+            ("quay.io/team/pg:1", "team"),
+            ("quay.io/team/db/pg", "db"),
+            ("quay.io/team", "team"),
+            ("quay.io/teams/pg", "all"),
+            ("quay.io/pg", "all"),
+        ] {
+            let found = credentials.get_for(&ImageRef::parse(image).unwrap()).await;
+            assert_eq!(found, Ok(Some(basic(user, "p"))), "{image}");
+        }
+        let helpers = r#"{"credHelpers":{"quay.io/team":"none-such","bad.io":7},"auths":{"quay.io":{"username":"u","password":"p"}}}"#;
+        let (_home, credentials) = with_config(helpers);
+        assert!(credentials.get_for(&ImageRef::parse("quay.io/other/pg").unwrap()).await.is_ok_and(|it| it.is_some()));
+        let why = credentials.get("bad.io").await.unwrap_err().to_string();
+        assert_eq!(
+            why, "docker-credential-7: No such file or directory (os error 2)",
+            "a broken entry harms its registry only"
+        );
+    }
+
+    #[tokio::test]
+    async fn a_file_that_is_none_is_named_and_a_missing_one_is_no_credentials() {
+        let (home, credentials) = with_config(r#"{"auths": {"ghcr.io": {"auth": "c2VjcmV0"#);
+        let said = credentials.get("ghcr.io").await.unwrap_err().to_string();
+        assert!(said.contains("config.json is not Docker's configuration: no JSON at line 1"), "{said}");
+        assert_eq!(CredentialStore::read(&home.path().join("none")).get("ghcr.io").await, Ok(None));
+        credentials.login("ghcr.io", basic("u", "p"));
+        assert_eq!(credentials.get("ghcr.io").await, Ok(Some(basic("u", "p"))), "a log-in still serves");
+    }
+
+    #[tokio::test]
+    async fn helpers_and_the_store() {
+        let (home, credentials) = with_config(
+            r#"{"auths": {"ghcr.io": {}, "own.example": {"username": "a", "password": "b"}},
+            "credsStore": "store", "credHelpers": {"fail.example": "fail", "gone.example": "gone", "up.example": "../sh"}}"#,
+        );
+        helper(
+            home.path(),
+            "store",
+            r#"read host; echo call >> "$(dirname "$0")/calls"; case $host in
+            https://index.docker.io/v1/) echo '{"Username":"<token>","Secret":"refresh"}';;
+            ghcr.io) echo '{"ServerURL":"ghcr.io","Username":"u","Secret":"p"}';;
+            *) echo "credentials not found in native keychain"; exit 1;;
+        esac"#,
+        );
+        helper(home.path(), "fail", "printf 'keyring is \\033[31mlocked'; exit 3");
+        let path = format!("{}:/bin:/usr/bin", home.path().display());
+        let credentials = credentials.with_helpers_in(&path);
+        assert_eq!(credentials.get("ghcr.io").await, Ok(Some(basic("u", "p"))));
+        assert_eq!(credentials.get("ghcr.io").await, Ok(Some(basic("u", "p"))));
+        assert_eq!(std::fs::read_to_string(home.path().join("calls")).unwrap(), "call\n", "asked once");
+        assert_eq!(
+            credentials.get("docker.io").await,
+            Ok(Some(RegistryCredential::Identity(Redacted::new("refresh"))))
+        );
+        assert_eq!(
+            credentials.get("own.example").await,
+            Ok(Some(basic("a", "b"))),
+            "the entry where the store has none"
+        );
+        assert_eq!(credentials.get("none.example").await, Ok(None));
+        assert_eq!(
+            credentials.get("fail.example").await.unwrap_err().to_string(),
+            "docker-credential-fail: exit status: 3: keyring is locked"
+        );
+        let gone = credentials.get("gone.example").await.unwrap_err().to_string();
+        assert!(gone.contains("docker-credential-gone: No such file"), "{gone}");
+        let up = credentials.get("up.example").await.unwrap_err().to_string();
+        assert!(up.contains("not a valid helper name"), "{up}");
+    }
+
+    #[tokio::test]
+    async fn a_helper_that_hangs_is_killed_with_its_children() {
+        let (home, credentials) = with_config(r#"{"credHelpers": {"slow.example": "slow"}}"#);
+        // The process that must end is a child of the helper.
+        helper(home.path(), "slow", "sleep 60 & echo $! > \"$(dirname \"$0\")/pid\"; wait");
+        let credentials = credentials.with_helpers_in(&format!("{}:/bin:/usr/bin", home.path().display()));
+        let why = credentials.get("slow.example").await.unwrap_err();
+        assert_eq!(why.to_string(), "docker-credential-slow: no answer within 5 s: it may wait for a passphrase");
+        assert!(why.hint.starts_with("unlock it in another terminal: `echo slow.example | docker-credential-slow get"));
+        let pid = std::fs::read_to_string(home.path().join("pid")).unwrap();
+        let process = PathBuf::from(format!("/proc/{}", pid.trim()));
+        // Killed at once, reaped by the runtime a moment later.
+        for _ in 0..500 {
+            if !process.exists() {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        panic!("the helper still runs");
+    }
+
+    /// A helper leads a session of its own, which has no terminal.
+    #[tokio::test]
+    async fn a_helper_has_no_terminal() {
+        let (home, credentials) = with_config(r#"{"credsStore": "asks"}"#);
+        let script = r#"read key; set -- $(cat /proc/$$/stat); (: >/dev/tty) 2>/dev/null && tty=yes || tty=no
+        echo "{\"Username\": \"leads=$([ "$6" = "$$" ] && echo yes || echo no) tty=$tty\", \"Secret\": \"p\"}""#;
+        helper(home.path(), "asks", script);
+        let credentials = credentials.with_helpers_in(&format!("{}:/bin:/usr/bin", home.path().display()));
+        assert_eq!(credentials.get("r.example").await, Ok(Some(basic("leads=yes tty=no", "p"))));
+    }
+
+    #[test]
+    fn secrets_are_not_seen_and_the_header_is_what_the_engine_decodes() {
+        let secret = basic("pinnace", "s3cret~pass?>x~~~???");
+        assert_eq!(format!("{secret:?}"), r#"Basic { user: "pinnace", password: *** }"#);
+        let header = secret.header("10.77.0.1:5001");
+        assert_eq!(format!("{header:?}"), "***");
+        assert!(!header.reveal().contains(['+', '/']), "URL-safe");
+        assert_eq!(header.reveal().len() % 4, 0, "padded");
+        let json: serde_json::Value = serde_json::from_slice(&URL_SAFE.decode(header.reveal()).unwrap()).unwrap();
+        assert_eq!(
+            json,
+            serde_json::json!({"username": "pinnace", "password": "s3cret~pass?>x~~~???", "serveraddress": "10.77.0.1:5001"})
+        );
+        let hub =
+            URL_SAFE.decode(RegistryCredential::Identity(Redacted::new("t")).header("docker.io").reveal()).unwrap();
+        assert_eq!(
+            String::from_utf8(hub).unwrap(),
+            r#"{"identitytoken":"t","serveraddress":"https://index.docker.io/v1/"}"#
+        );
+    }
+}

@@ -21,7 +21,6 @@ use super::managers::{Manager, Managers};
 use crate::clock::Clock;
 use crate::http::HttpResponse;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::time::Time;
 use pinnace_core::world::CallHealth;
 
@@ -395,6 +394,6 @@ pub(super) fn encoded(text: &str) -> String {
 
 /// Formats the `filters` query of a list call: the values of one key are alternatives, and all keys must match.
 pub(super) fn filters(pairs: &[(&str, &[&str])]) -> String {
-    let map: std::collections::BTreeMap<_, _> = pairs.iter().copied().collect_map();
+    let map: std::collections::BTreeMap<_, _> = pairs.iter().copied().collect();
     format!("filters={}", encoded(&serde_json::to_string(&map).unwrap_or_default()))
 }

@@ -21,7 +21,6 @@ use super::error::DockerError;
 use super::json_list_splitter::JsonListSplitter;
 use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::SecretKind;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::time::Time;
 
 /// The time limit for a list of configs: it can be long.
@@ -81,7 +80,7 @@ pub(super) fn config(raw: &RawValue) -> Option<ConfigObject> {
         created: time(&created_at),
         updated: time(&updated_at),
         name: spec.name,
-        labels: labels.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect_map(),
+        labels: labels.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect(),
         data: STANDARD.decode(data).unwrap_or_else(|_| data.as_bytes().to_vec()),
     })
 }

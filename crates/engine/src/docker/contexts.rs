@@ -5,7 +5,6 @@ use std::path::Path;
 use super::endpoint::{EndpointInputs, LARGEST, read_meta};
 use crate::private_files::read_file;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 
 /// Docker's contexts, as far as they can be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,8 +27,8 @@ impl EndpointInputs {
                 Err(why) => list.unreadable.push(clean(&format!("{}: {why}", file.display()))),
             }
         }
-        list.names.shared_sort();
-        list.unreadable.shared_sort();
+        list.names.sort();
+        list.unreadable.sort();
         list
     }
 }

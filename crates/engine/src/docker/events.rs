@@ -12,7 +12,6 @@ use super::client::{Docker, READ, filters};
 use super::error::DockerError;
 use super::http_client::{LongRequest, LongTurn};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::time::Time;
 
 /// The maximum length of a line, in bytes; a longer line is an error.
@@ -69,7 +68,7 @@ struct EventActor {
 pub(super) fn read(line: &[u8]) -> Option<Event> {
     let body: EventJson = serde_json::from_slice(line).ok()?;
     let attributes: BTreeMap<_, _> =
-        body.actor.attributes.unwrap_or_default().iter().map(|(key, value)| (clean(key), clean(value))).collect_map();
+        body.actor.attributes.unwrap_or_default().iter().map(|(key, value)| (clean(key), clean(value))).collect();
     Some(Event {
         kind: clean(&body.kind),
         action: clean(&body.action),

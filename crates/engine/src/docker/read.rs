@@ -9,7 +9,6 @@ use super::client::{Docker, encoded, filters};
 use super::error::DockerError;
 use super::json_decoder::{self, TaskDecoder};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::world::EngineInfo;
 
@@ -212,7 +211,7 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
     }
     // With start-first, the old task still runs while its successors fail.
     let rank = |task: &Task| Reverse((task.desired == TaskState::Running, task.created));
-    tasks.shared_sort_by(|one, other| one.series().cmp(&other.series()).then_with(|| rank(one).cmp(&rank(other))));
+    tasks.sort_by(|one, other| one.series().cmp(&other.series()).then_with(|| rank(one).cmp(&rank(other))));
     let mut count = 1;
     tasks.dedup_by(|task, kept| {
         count = if task.series() == kept.series() { count + 1 } else { 1 };

@@ -12,7 +12,6 @@ use serde_json::{Map, Value};
 use pinnace_core::journal::sorted_hash;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{
     EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TemplatePart, TemplateParts,
     UPDATE_POLICY, UntouchedHash,
@@ -132,7 +131,7 @@ const NAMED: [(&str, &str); 6] = [
 pub(super) fn differences(spec: &Value, previous: &Value) -> Vec<SpecDifference> {
     let mut found = Vec::new();
     compare(Some(spec), Some(previous), "", &mut found);
-    found.shared_sort_by(|one: &SpecDifference, other| one.path.cmp(&other.path));
+    found.sort_by(|one: &SpecDifference, other| one.path.cmp(&other.path));
     found
 }
 
@@ -158,7 +157,7 @@ fn compare(one: Option<&Value>, other: Option<&Value>, path: &str, found: &mut V
 pub(super) fn template_parts(template: &Value) -> TemplateParts {
     let mut parts = Vec::new();
     add_parts(template, TEMPLATE, &mut parts);
-    parts.shared_sort();
+    parts.sort();
     TemplateParts(parts)
 }
 
@@ -248,7 +247,7 @@ fn difference(one: Option<&Value>, other: Option<&Value>, path: &str) -> Option<
     let changed =
         after.iter().filter(|one| differs(one, &before)).chain(before.iter().filter(|one| differs(one, &after)));
     let mut names: Vec<String> = changed.map(|((name, _), _)| clean(name)).collect();
-    names.shared_sort();
+    names.sort();
     names.dedup();
     Some(SpecDifference { names, ..SpecDifference::of(path) })
 }

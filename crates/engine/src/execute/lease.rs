@@ -72,7 +72,7 @@ impl SlotWriter {
         let (show, shown) = watch::channel(LeaseStatus { sent, lost: None, hangs_since: None });
         let keeper =
             Self { jobs, clock: journal.clock(), shown, journal: journal.clone(), config: slot.config.clone() };
-        tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox).boxed());
+        tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox));
         keeper
     }
 

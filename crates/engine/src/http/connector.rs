@@ -62,12 +62,8 @@ impl std::fmt::Debug for Connector {
 }
 
 impl Connector {
-    /// Connects to the server of a URI. The future is boxed, so that it is not compiled again for each crate that awaits it.
-    pub(crate) fn connect<'a>(&'a self, uri: &'a Uri) -> BoxFuture<'a, Result<Connection, ConnectError>> {
-        self.open(uri).boxed()
-    }
-
-    async fn open(&self, uri: &Uri) -> Result<Connection, ConnectError> {
+    /// Connects to the server of a URI.
+    pub(crate) async fn connect(&self, uri: &Uri) -> Result<Connection, ConnectError> {
         let refused = |address: String| |source| ConnectError::Refused { address, source };
         match self {
             Self::Unix(path) => {

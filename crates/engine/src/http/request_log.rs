@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::{Request, Response, Uri};
 use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper_util::client::legacy::{Error, ResponseFuture};
+use hyper_util::client::legacy::Error;
 use tokio::time::Instant;
 
 use super::{PooledClient, deepest};
@@ -31,18 +31,12 @@ pub(crate) async fn send(
 ) -> Result<Response<Incoming>, Error> {
     let text = format!("{} {}", request.method(), place(host, request.uri()));
     let mut logged = LoggedRequest { request: text, since: Instant::now(), result: "no answer".to_owned() };
-    let answer = start(client, request).await;
+    let answer = client.request(request).await;
     logged.result = match &answer {
         Ok(answer) => answer.status().as_u16().to_string(),
         Err(error) => deepest(error).to_string(),
     };
     answer
-}
-
-/// Starts a request. An `async fn` is compiled again in each crate that awaits it, and with it would be the whole client.
-#[inline(never)]
-fn start(client: &PooledClient, request: Request<Full<Bytes>>) -> ResponseFuture {
-    client.request(request)
 }
 
 /// Returns the host and the path of an address, with the names of its query: their values may sign a download, and a user's

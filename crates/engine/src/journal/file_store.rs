@@ -13,11 +13,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use tokio::sync::OnceCell;
 
-use crate::blocking::run_blocking;
 use crate::docker::{ConfigObject, Docker, DockerError};
 use crate::private_files::{LOCK, lock, private_file, private_folder, safe_name};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::time::Time;
+use tokio::task::spawn_blocking;
 
 /// The content of an object's file.
 #[derive(Serialize, Deserialize)]
@@ -217,7 +216,7 @@ fn all(folder: &Path, prefixes: &[String]) -> io::Result<Vec<ConfigObject>> {
         };
         found.extend(read(folder, name).unwrap_or_else(|_| unreadable()));
     }
-    found.shared_sort_by(|one, other| one.name.cmp(&other.name));
+    found.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(found)
 }
 
@@ -239,5 +238,5 @@ fn write(folder: &Path, name: &str, stored: &StoredObject) -> Result<(), DockerE
 async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, DockerError> + Send + 'static,
 ) -> Result<T, DockerError> {
-    run_blocking(work).await.unwrap_or_else(|error| Err(DockerError::bad("the journal on disk", error)))
+    spawn_blocking(work).await.unwrap_or_else(|error| Err(DockerError::bad("the journal on disk", error)))
 }

@@ -19,7 +19,6 @@ use pinnace_core::journal::{
 };
 use pinnace_core::plan::{ChangeRecord, PlanKind};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
 
@@ -106,7 +105,7 @@ impl Journal {
         let filter = format!("{LABEL_GROUP}={hash}");
         let of_group = |config: ConfigObject| read(&config).filter(|slot| slot.group_hash == hash);
         let mut slots = self.store.labelled(&[LABEL_V, &filter], of_group).await?;
-        slots.shared_sort_by_key(|slot| slot.seq);
+        slots.sort_by_key(|slot| slot.seq);
         Ok(slots)
     }
 

@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use sha2::{Digest as _, Sha256};
 
-use crate::blocking::run_blocking;
 use crate::private_files::{new_private_file, private_folder, read_own_text};
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::swarm::hex;
+use tokio::task::spawn_blocking;
 
 /// The size of all files above which the oldest are removed, in bytes.
 const MOST: u64 = 32 << 20;
@@ -83,7 +83,7 @@ impl DiskCache {
         if self.is_slow.load(Ordering::Relaxed) {
             return None;
         }
-        let done = tokio::time::timeout(PATIENCE, run_blocking(work)).await;
+        let done = tokio::time::timeout(PATIENCE, spawn_blocking(work)).await;
         self.is_slow.fetch_or(done.is_err(), Ordering::Relaxed);
         done.ok()?.ok()
     }

@@ -17,9 +17,9 @@ use tokio::time::Instant;
 use super::connection_policy::is_loopback;
 use super::error::refusal;
 use super::{RegistryClientInner, lock};
-use crate::blocking::run_blocking;
 use crate::private_files::{private_folder, replace};
 use pinnace_core::registry::LookupError;
+use tokio::task::spawn_blocking;
 
 /// The time for which the scheme of a host is not determined again.
 const AGAIN: Duration = Duration::from_secs(60);
@@ -77,7 +77,7 @@ impl HostSchemes {
             replace(&file, &hosts.iter().flat_map(|host| [host.as_str(), "\n"]).collect::<String>())
         };
         // Without the file, the host is remembered for the life of this process.
-        if let Ok(Err(error)) = run_blocking(write).await {
+        if let Ok(Err(error)) = spawn_blocking(write).await {
             tracing::warn!(%error, "the registries with HTTPS could not be stored");
         }
     }

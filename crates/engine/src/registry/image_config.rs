@@ -9,7 +9,6 @@ use pinnace_core::image::{Digest, Platform};
 use pinnace_core::product::{is_version_variable, version_numbers};
 use pinnace_core::registry::{BuildStep, ImageConfig};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::{CollectMap as _, SharedSort as _};
 use pinnace_core::time::Time;
 
 /// The maximum length of a stored text, in characters: a build step may hold a whole script.
@@ -94,13 +93,13 @@ fn words(value: &Value) -> Vec<String> {
 fn keys(value: &Value) -> Vec<String> {
     let keys = value.as_object().into_iter().flat_map(serde_json::Map::keys);
     let mut keys: Vec<String> = keys.take(MANY).map(|key| short(key)).collect();
-    keys.shared_sort();
+    keys.sort();
     keys
 }
 
 fn pairs(value: &Value) -> std::collections::BTreeMap<String, String> {
     let pairs = value.as_object().into_iter().flatten().take(MANY);
-    pairs.filter_map(|(key, value)| Some((short(key), short(value.as_str()?)))).collect_map()
+    pairs.filter_map(|(key, value)| Some((short(key), short(value.as_str()?)))).collect()
 }
 
 fn step(value: &Value) -> BuildStep {

@@ -11,7 +11,6 @@ use super::image_config::short;
 use pinnace_core::image::{Digest, Platform};
 use pinnace_core::registry::{ImageLayer, IndexEntry, LookupError};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::CollectMap as _;
 
 /// The annotation that marks an attestation's manifest in an index (docs.docker.com, "Image attestation storage").
 const REFERENCE: &str = "vnd.docker.reference.type";
@@ -151,7 +150,7 @@ fn layer(listed: &OciDescriptor) -> Option<ImageLayer> {
 }
 
 fn notes(annotations: Option<BTreeMap<String, String>>) -> BTreeMap<String, String> {
-    annotations.into_iter().flatten().take(MANY).map(|(key, value)| (short(&key), short(&value))).collect_map()
+    annotations.into_iter().flatten().take(MANY).map(|(key, value)| (short(&key), short(&value))).collect()
 }
 
 fn total(layers: &[OciDescriptor]) -> Option<u64> {

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::registry::{FileEntry, FileKind};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 
 /// The name prefix of a whiteout, which removes an entry of a lower layer.
 const WHITEOUT: &str = ".wh.";
@@ -124,7 +123,7 @@ impl FileTree {
         let file =
             |(key, node): (PathKey, TreeEntry)| FileEntry { path: shown(&key), kind: node.kind, size: node.size };
         let mut files: Vec<FileEntry> = self.below.into_iter().map(file).collect();
-        files.shared_sort();
+        files.sort();
         files
     }
 }

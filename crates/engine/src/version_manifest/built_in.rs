@@ -4,7 +4,6 @@
 //! `server/internal/orchestrator/swarm/version-manifest.json`).
 
 use pinnace_core::registry::{POSTGRES, Stability, VersionEntry, VersionManifest, VersionManifestOrigin};
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::time::Time;
 
 /// The date of the list: 2026-07-24, 00:00 UTC.
@@ -58,7 +57,7 @@ pub(super) fn list(host: &str) -> VersionManifest {
         };
         ((*name).to_owned(), vec![entry])
     };
-    let mut components: std::collections::BTreeMap<_, _> = OTHERS.iter().map(other).collect_map();
+    let mut components: std::collections::BTreeMap<_, _> = OTHERS.iter().map(other).collect();
     components.insert(POSTGRES.to_owned(), postgres.collect());
     VersionManifest { components, origin: VersionManifestOrigin::BuiltIn, at: Some(AT), problem: None }
 }

@@ -72,7 +72,7 @@ pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
         (number, faults.cuts, super::info::own(world, call).is_some_and(|node| !node.member))
     });
     let sim = Arc::downgrade(sim);
-    crate::spawn(async move {
+    tokio::spawn(async move {
         loop {
             let Some(held) = sim.upgrade() else { return };
             moved.mark_unchanged();

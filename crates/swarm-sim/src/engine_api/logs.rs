@@ -148,7 +148,7 @@ pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Response<Bo
     };
     let (send, body) = stream();
     let held = Arc::downgrade(sim);
-    crate::spawn(async move {
+    tokio::spawn(async move {
         let mut sent = SentLines::default();
         loop {
             let Some(sim) = held.upgrade() else { return };

@@ -124,7 +124,7 @@ async fn stalled(response: Response<Body>) -> Response<Body> {
     let (send, body) = stream();
     let half = bytes.slice(..bytes.len() / 2);
     let _ = send.send(Ok(half));
-    crate::spawn(async move {
+    tokio::spawn(async move {
         send.closed().await;
     });
     Response::from_parts(head, body)

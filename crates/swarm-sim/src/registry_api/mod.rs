@@ -128,7 +128,7 @@ pub async fn answer(sim: Arc<Sim>, name: Option<&str>, asked: HttpRequest) -> Re
 fn cut(whole: &Response<Body>) -> Response<Body> {
     let (send, body) = stream();
     let _ = send.send(Ok(Bytes::from_static(b"{")));
-    crate::spawn(async move {
+    tokio::spawn(async move {
         tokio::time::sleep(Duration::from_millis(20)).await;
         let _ = send.send(Err(io::ErrorKind::ConnectionReset.into()));
     });

@@ -1,7 +1,6 @@
 //! The key table: what each key does, and where.
 
 use super::{Action, KeyContext, Keymap};
-use pinnace_core::shared_code::SharedSort as _;
 
 /// One row of the key table: an action with the keys that do it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +31,7 @@ impl Keymap {
                 }
             }
         }
-        rows.shared_sort_by_key(|row| Action::ALL.iter().position(|one| *one == row.action));
+        rows.sort_by_key(|row| Action::ALL.iter().position(|one| *one == row.action));
         rows
     }
 }

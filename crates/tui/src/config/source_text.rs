@@ -7,7 +7,6 @@ use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
 use pinnace_core::contract::ContractError;
-use pinnace_core::shared_code::SharedSort as _;
 
 /// The text of one file, with the name used in warnings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,7 +107,7 @@ pub(super) fn in_order<'a, 't>(table: &'a DeTable<'t>) -> Vec<TomlEntry<'a, 't>>
             span: value.span(),
         })
         .collect();
-    entries.shared_sort_by_key(|entry| entry.key_span.start);
+    entries.sort_by_key(|entry| entry.key_span.start);
     entries
 }
 

@@ -3,7 +3,6 @@
 use crate::action::{Action, KeyContext};
 use pinnace_core::fuzzy::Fuzzy;
 use pinnace_core::plan::NodeAction;
-use pinnace_core::shared_code::SharedSort as _;
 
 use crate::availability::available_under;
 use crate::dialogs::line_input::LineInput;
@@ -51,7 +50,7 @@ impl PickerState {
         let mut fuzzy = Fuzzy::new(self.line.text());
         let mut found: Vec<_> = self.items.iter().filter_map(|item| Some((score(&mut fuzzy, item)?, item))).collect();
         // The sort is stable: items with equal scores keep their order.
-        found.shared_sort_by_key(|(score, _)| std::cmp::Reverse(*score));
+        found.sort_by_key(|(score, _)| std::cmp::Reverse(*score));
         found.into_iter().map(|(_, item)| item).collect()
     }
 

@@ -8,7 +8,6 @@ use crate::state::State;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::width::width;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 
 /// Writes the label, the text with its cursor, and the help at the end of the line.
 pub(super) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, state: &State, theme: &Theme, room: usize) {
@@ -41,7 +40,7 @@ fn put_text(pen: &mut LineBuilder<'_>, input: &FooterInput, theme: &Theme) {
     let end = cursor + under.map_or(0, char::len_utf8);
     // The text is cut wherever its style changes.
     let mut cuts = [0, mistake.start, mistake.end, cursor, end, text.len()];
-    cuts.shared_sort();
+    cuts.sort();
     for pair in cuts.windows(2).filter(|pair| pair[0] < pair[1]) {
         let part = &text[pair[0]..pair[1]];
         if pair[0] == cursor {

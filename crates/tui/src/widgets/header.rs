@@ -22,7 +22,6 @@ use crate::state::{Screen, State, WriteProtection};
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::HealthState as Health;
 use pinnace_core::swarm::{GroupKey, NodeState};
 use pinnace_core::time::age;
@@ -101,7 +100,7 @@ fn elsewhere(state: &State, room: usize) -> String {
             one.trouble().map(|(worst, text)| (worst, format!("{name}: {text}")))
         })
         .collect();
-    all.shared_sort();
+    all.sort();
     let count =
         format!("{} other {} attention", all.len(), if all.len() == 1 { "cluster needs" } else { "clusters need" });
     let names = all.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(", ");

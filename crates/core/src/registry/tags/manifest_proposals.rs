@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 use crate::image::ImageRef;
 use crate::image_tag::{PgEdgeTag, Version, leading};
 use crate::registry::{POSTGRES, Stability, VersionEntry, VersionManifest};
-use crate::shared_code::SharedSort as _;
 
 /// An image that the version manifest proposes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +77,6 @@ fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInpu
     let stable = entries.iter().filter(|entry| entry.stability == Stability::Stable);
     let newer = stable.filter_map(|entry| Some((Version::parse(&entry.version)?, entry)));
     let mut newer: Vec<_> = newer.filter(|(it, _)| it.major() == version.major() && *it > version).collect();
-    newer.shared_sort_by_key(|(version, _)| Reverse(version.clone()));
+    newer.sort_by_key(|(version, _)| Reverse(version.clone()));
     (asked, newer.into_iter().map(|(_, entry)| entry).collect())
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::{HealthInput, LOOP_WINDOW};
-use crate::shared_code::SharedSort as _;
 use crate::size::memory;
 use crate::swarm::task_slots::TaskSlotKey;
 use crate::swarm::{EditableFields, HealthCheck, RestartCondition, Service, Task, TaskState};
@@ -168,7 +167,7 @@ fn exit_in(error: &str) -> Option<i64> {
 fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
     let mut intervals: Vec<Duration> = Vec::new();
     for mut ends in places {
-        ends.shared_sort();
+        ends.sort();
         let known = intervals.len();
         intervals.extend(ends.windows(2).filter_map(|pair| Some(pair.last()?.since(*pair.first()?))));
         if intervals.len() == known {

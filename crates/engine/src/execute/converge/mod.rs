@@ -17,7 +17,6 @@ use pinnace_core::change::{
 };
 use pinnace_core::journal::{Direction, UnitState};
 use pinnace_core::plan::{Unit, UnitObject};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{FailureAction, Task, TaskState, is_about_image, nodes_by_id};
 
 /// The interval between two reads of a service and its tasks.
@@ -341,7 +340,7 @@ impl ChangeRun {
     fn tell(&mut self, watch: &UnitWatch, seen: &UnitReading, verdict: &UnitVerdict) {
         let look = watch.look(seen, Duration::ZERO);
         let mut tasks: Vec<&Task> = seen.tasks.iter().collect();
-        tasks.shared_sort_by_key(|task| (task.desired != TaskState::Running, std::cmp::Reverse(task.created)));
+        tasks.sort_by_key(|task| (task.desired != TaskState::Running, std::cmp::Reverse(task.created)));
         let line = |task: &Task| TaskLine {
             id: task.id.clone(),
             service: String::new(),

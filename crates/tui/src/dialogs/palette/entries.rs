@@ -7,7 +7,6 @@ use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::history::{TimelineEntry, in_force};
 use pinnace_core::journal::GroupHistory;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, GroupKind, Node, Service, member_of};
 use pinnace_core::world::World;
 
@@ -86,7 +85,7 @@ fn services(one: &ClusterState) -> Vec<PaletteEntry> {
     let world = &one.world;
     let of_group = |(group, _)| world.members(group).map(move |service| (world.state(&service.id), group, service));
     let mut all: Vec<_> = world.groups().flat_map(of_group).collect();
-    all.shared_sort_by(|(a, _, one), (b, _, other)| (a, &one.name).cmp(&(b, &other.name)));
+    all.sort_by(|(a, _, one), (b, _, other)| (a, &one.name).cmp(&(b, &other.name)));
     let entry = |(_, group, service): (_, &GroupKey, &Service)| {
         // The name of a stack's service has that of its group, and its member.
         let member = if group.kind == GroupKind::Database { member_of(service) } else { String::new() };
@@ -112,7 +111,7 @@ fn known_as(badge: Badge) -> &'static str {
 /// Lists the changes of all groups, the newest first.
 fn changes(world: &World) -> Vec<PaletteEntry> {
     let mut all: Vec<_> = world.histories().flat_map(GroupHistory::newest_first).collect();
-    all.shared_sort_by_key(|entry| std::cmp::Reverse(entry.slot.labels.at));
+    all.sort_by_key(|entry| std::cmp::Reverse(entry.slot.labels.at));
     let entry = |entry: &pinnace_core::journal::ChangeEntry| {
         let line = TimelineEntry::Change(entry);
         let name = format!("{}: {}", line.group_name(), line.describe());
@@ -154,6 +153,6 @@ fn findings(state: &State) -> Vec<(GroupKey, Finding)> {
         gathered(found).into_iter().map(move |finding| (group.clone(), finding))
     };
     let mut all: Vec<_> = one.world.groups().filter(has_some).flat_map(of).collect();
-    all.shared_sort_by_key(|(_, finding)| finding.severity);
+    all.sort_by_key(|(_, finding)| finding.severity);
     all
 }

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::iter;
 
 use pinnace_core::fuzzy::Fuzzy;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 
 use crate::action::Action;
@@ -169,7 +168,7 @@ impl Palette {
             Some((Reverse(rank), length, at))
         };
         let mut all: Vec<_> = self.entries.iter().enumerate().filter_map(score).collect();
-        all.shared_sort();
+        all.sort();
         self.matching = all.len();
         all.truncate(MOST);
         let found = all.into_iter().map(|(Reverse((how, _)), _, entry)| {

@@ -20,7 +20,6 @@ use crate::screens::fleet::state::{FleetState, FocusedPane, first_choice};
 use crate::screens::fleet::update::page;
 use crate::selection::Selection;
 use crate::state::State;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{HealthState, Node, NodeState};
 use pinnace_core::world::{ConnectionState, World};
 
@@ -354,7 +353,7 @@ fn arrange(state: &mut State, mut clusters: Vec<ClusterId>) {
         let may_match = one.world.link != ConnectionState::Live || heading(cluster).is_none_or(|row| row.services > 0);
         state.fleet.filter.is_empty() || (may_match && state.fleet.filter.passes_cluster(one.names()))
     });
-    clusters.shared_sort_by_key(|cluster| !heading(cluster).is_some_and(|row| row.needs_attention));
+    clusters.sort_by_key(|cluster| !heading(cluster).is_some_and(|row| row.needs_attention));
     state.fleet.parts = parts(state, &clusters);
     state.fleet.listed = clusters;
     if state.fleet.cursor.is_none() && state.screens.is_empty() {

@@ -6,7 +6,6 @@ use crate::clusters::ClusterId;
 use crate::screens::fleet::cluster_lists::ClusterList;
 use crate::screens::fleet::rows::FleetRow;
 use crate::state::{ClusterState, State};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::world::ConnectionState;
 
 /// Rows of one cluster that stand below one another on the screen.
@@ -50,7 +49,7 @@ pub(super) fn flat(state: &State, clusters: &[ClusterId]) -> Vec<ListPart> {
         let part = ListPart { cluster: *cluster, rows: heading..usize::MAX };
         if is_unknown(&state.clusters[*cluster]) { &mut unknown } else { &mut others }.push(part);
     }
-    services.shared_sort_by_cached_key(|(.., row)| state.fleet.order.in_flat_list(row));
+    services.sort_by_cached_key(|(.., row)| state.fleet.order.in_flat_list(row));
     let services = services.into_iter().map(|(cluster, at, _)| ListPart { cluster, rows: at..at + 1 });
     unknown.into_iter().chain(services).chain(others).collect()
 }

@@ -11,7 +11,6 @@ use crate::screens::fleet::state::FocusedPane;
 use crate::screens::fleet::update::nodes;
 use crate::state::State;
 use pinnace_core::plan::plural;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::{GroupKey, Node, Service};
 
 /// The marked services and nodes, by their ids: the marks stay while rows are folded, filtered or sorted. They also stay when their
@@ -71,7 +70,7 @@ pub(crate) fn by_group(state: &State) -> MarkedGroups<'_> {
 /// Returns the clusters with marked services that do not count, each with the cluster in which they are marked as well. A restored
 /// or copied swarm reports the id of its original, so the two may be different swarms.
 pub(crate) fn repeated(state: &State) -> BTreeMap<ClusterId, ClusterId> {
-    marked(state).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect_map()
+    marked(state).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
 }
 
 /// Iterates over the marked services that exist, with their clusters, and with the earlier cluster that has the same service of the

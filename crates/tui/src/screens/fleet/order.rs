@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Health, HealthState, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
@@ -173,7 +172,7 @@ pub(crate) fn nodes_in_order(world: &World, order: NodeOrder) -> Vec<&Node> {
         NodeOrder::Engine => version(&node.engine),
     };
     let mut nodes: Vec<_> = world.nodes.values().collect();
-    nodes.shared_sort_by_cached_key(|node| (rank(node), &node.hostname, &node.id));
+    nodes.sort_by_cached_key(|node| (rank(node), &node.hostname, &node.id));
     nodes
 }
 

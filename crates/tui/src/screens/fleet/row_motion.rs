@@ -11,7 +11,6 @@ use crate::screens::fleet::update::page;
 use crate::screens::fleet::{cluster_pane, node_pane};
 use crate::state::State;
 use crate::update::motion::moved;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 
 /// Returns the place to which a movement leads; `None` for other actions. Rows take several lines, so pages are counted in
@@ -93,7 +92,7 @@ fn stops(state: &State) -> Vec<TroubleStop> {
             id,
         }));
     }
-    stops.shared_sort_by_key(|stop| stop.place);
+    stops.sort_by_key(|stop| stop.place);
     stops
 }
 

@@ -24,7 +24,6 @@ use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::{ChangeEntry, ExternalEventKind, UnitState};
 use pinnace_core::plan::{Plan, Unit};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::CollectMap as _;
 use pinnace_core::swarm::GroupKey;
 
 use crate::update::HISTORY_SUMMARY;
@@ -271,7 +270,7 @@ fn details(state: &mut State) {
 /// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.
 fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
     let is_touched = |(at, _): &(usize, &Unit)| entry.unit_state(*at) != UnitState::Untouched;
-    let touched: BTreeMap<usize, &Unit> = plan.active().filter(is_touched).collect_map();
+    let touched: BTreeMap<usize, &Unit> = plan.active().filter(is_touched).collect();
     let mut lines = Vec::new();
     for unit in touched.values() {
         let (from, to) = in_full(unit);

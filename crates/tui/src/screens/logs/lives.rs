@@ -1,7 +1,6 @@
 //! The lives of a task: the tasks of one slot, one after another.
 
 use crate::screens::logs::state::LogsState;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Task, TaskState, share_slot};
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
@@ -84,9 +83,9 @@ fn lives(world: &World, logs: &LogsState) -> Vec<String> {
     if known.is_empty() {
         known.extend(all(world, logs).find(|task| shares(&task.id)).into_iter().flat_map(|one| slot(world, one)));
     }
-    known.shared_sort_by_key(|task| task.created);
+    known.sort_by_key(|task| task.created);
     let is_gone = |id: &str| all(world, logs).all(|task| task.id != id);
     let mut gone: Vec<_> = logs.tasks.iter().filter(|(id, _)| shares(id) && is_gone(id)).collect();
-    gone.shared_sort_by_key(|(_, label)| label.nth);
+    gone.sort_by_key(|(_, label)| label.nth);
     gone.into_iter().map(|(id, _)| id).chain(known.into_iter().map(|task| &task.id)).cloned().collect()
 }

@@ -17,7 +17,6 @@ use pinnace_core::finding::Severity;
 use pinnace_core::logs::{LogGap, LogNews, parse_since};
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, GroupKind, Service};
 use pinnace_core::world::World;
 use std::time::Duration;
@@ -67,7 +66,7 @@ pub(crate) fn subject(state: &State) -> Result<LogSubject, Unavailable> {
     };
     let mut services: Vec<_> = world.members(group).collect();
     // There are not streams for any number of services: those in trouble are read first.
-    services.shared_sort_by_key(|service| !world.state(&service.id).is_trouble());
+    services.sort_by_key(|service| !world.state(&service.id).is_trouble());
     let services: Vec<String> = services.into_iter().map(|service| service.id.clone()).collect();
     if services.is_empty() {
         return Err(Unavailable::Gone);

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use crate::screens::node::state::NodeScreenState;
 use crate::screens::service::tasks::is_bad;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::world::World;
 
@@ -22,7 +21,7 @@ pub(crate) fn listed<'a>(world: &'a World, screen: &NodeScreenState) -> Vec<&'a 
         let all = world.services.keys().flat_map(|id| world.tasks(id));
         all.filter(|task| task.node.as_ref() == Some(&screen.node)).collect()
     };
-    tasks.shared_sort_by_cached_key(|task| {
+    tasks.sort_by_cached_key(|task| {
         let is_over = task.state.is_over();
         let since = is_over.then_some(Reverse(task.since));
         let is_well = is_over || !is_bad(task);

@@ -11,7 +11,6 @@ use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::{self, PinScope};
 use pinnace_core::registry::{Fact, FactQuery};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::GroupKey;
 
 use crate::screens::pins::state::{EditedPins, EffectiveImageRow, effective};
@@ -62,7 +61,7 @@ impl EditedPins {
         let text = self.editor.text();
         self.doc = pins::read(&text);
         let mut pins: Vec<_> = self.doc.place.iter().map(|(key, at)| (at.start, key.clone())).collect();
-        pins.shared_sort();
+        pins.sort();
         let starts = std::iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
         self.parsed = ParsedText { text, starts, pins };
         self.has_news = true;

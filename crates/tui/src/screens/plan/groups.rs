@@ -9,7 +9,6 @@ use crate::clusters::ClusterId;
 use crate::screens::plan::state::{Freshness, PlanState};
 use crate::update::motion;
 use pinnace_core::plan::Plan;
-use pinnace_core::shared_code::SharedSort as _;
 
 /// The plans of the other groups: those before the one under the cursor, and those after it.
 #[derive(Clone, Debug, Default)]
@@ -21,7 +20,7 @@ pub struct OtherGroups {
 impl PlanState {
     /// Joins the plans of several groups, those that change something first, with the cursor on the first; `None` without any.
     pub(crate) fn of_groups(mut plans: Vec<Self>) -> Option<Self> {
-        plans.shared_sort_by_key(|plan| plan.shown.plan.active().next().is_none());
+        plans.sort_by_key(|plan| plan.shown.plan.active().next().is_none());
         let mut plans = plans.into_iter();
         let mut first = plans.next()?;
         first.others.after = plans.collect();

@@ -19,7 +19,6 @@ use pinnace_core::plan::{CredentialOrigin, UnitAction as Doing};
 use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
 use pinnace_core::plan::{DriftResolution, Goal, RedeployImage, SavedPlan, plural};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 
 use crate::update::body;
 use crate::update::copy;
@@ -57,7 +56,7 @@ pub(crate) fn open(state: &mut State, cluster: ClusterId, goal: Goal) {
 pub(crate) fn open_all(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     let now = state.now;
     // A failure stops the changes that follow, so protected clusters are last.
-    goals.shared_sort_by_key(|(cluster, _)| state.clusters[*cluster].guard);
+    goals.sort_by_key(|(cluster, _)| state.clusters[*cluster].guard);
     if let Some(Screen::Plan(plan)) = state.screens.last()
         && plan.each().map(|plan| (plan.cluster, &plan.goal)).eq(goals.iter().map(|(cluster, goal)| (*cluster, goal)))
     {

@@ -21,7 +21,6 @@ use pinnace_core::placement_diagnosis::{
     ConditionState, NodeConditionCheck, NodeSuitability, NodeVerdict, PlacementDiagnosis,
 };
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::width::{middle, width};
@@ -50,7 +49,7 @@ impl GridColumns {
             heading.max(widest).min(WIDEST)
         };
         let mut order: Vec<usize> = (0..found.conditions.len()).collect();
-        order.shared_sort_by_key(|at| is_met(*at));
+        order.sort_by_key(|at| is_met(*at));
         let mut left = room.saturating_sub(LEAD + name + MORE);
         let mut conditions = Vec::new();
         for at in order {
@@ -60,7 +59,7 @@ impl GridColumns {
                 conditions.push((at, cells));
             }
         }
-        conditions.shared_sort();
+        conditions.sort();
         Self { name, conditions }
     }
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use crate::screens::service::spec_names;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{Availability, FailureAction, Node, Service, ServiceMode, Task, TaskState};
 use pinnace_core::swarm::{DATABASE, STACK};
 use pinnace_core::time::age;
@@ -21,7 +20,7 @@ pub(crate) fn by_slot<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
 pub(crate) fn order(world: &World, service: &str) -> Arc<[usize]> {
     let tasks = world.tasks(service);
     let mut order: Vec<usize> = (0..tasks.len()).collect();
-    order.shared_sort_by_cached_key(|at| {
+    order.sort_by_cached_key(|at| {
         let task = &tasks[*at];
         (place(world, task), std::cmp::Reverse((task.created, task.since)))
     });
@@ -31,7 +30,7 @@ pub(crate) fn order(world: &World, service: &str) -> Arc<[usize]> {
 /// Sorts a service's tasks by time, the newest first.
 pub fn newest_first<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
     let mut tasks: Vec<_> = world.tasks(service).iter().collect();
-    tasks.shared_sort_by_key(|task| std::cmp::Reverse((task.since.max(task.created), task.created)));
+    tasks.sort_by_key(|task| std::cmp::Reverse((task.since.max(task.created), task.created)));
     tasks
 }
 

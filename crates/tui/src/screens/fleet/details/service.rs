@@ -14,7 +14,6 @@ use crate::widgets::width::{middle, width};
 use pinnace_core::image::{ImageRef, digest_of, same, short};
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
 use pinnace_core::world::World;
 
@@ -66,7 +65,7 @@ pub(crate) fn add_tasks(page: &mut DetailLines<'_>, state: &State, (world, servi
         }
     }
     if listed.len() > most {
-        listed.shared_sort_by_key(|(task, _)| task.state == TaskState::Running && task.error.is_empty());
+        listed.sort_by_key(|(task, _)| task.state == TaskState::Running && task.error.is_empty());
     }
     if listed.is_empty() {
         page.text(0, &[(StyleRole::Dim, "none".to_owned())], 1);

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use pinnace_core::shared_code::{CollectMap as _, SharedSort as _};
 use pinnace_core::swarm::GroupKind;
 
 use crate::filter::FleetFilter;
@@ -22,7 +21,7 @@ pub(crate) fn build_with_summary(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, F
     let none = FleetFilter::default();
     let all = FleetRowsInput { filter: &none, ..*view };
     let groups = gather(&all);
-    let summary = FleetSummary { drifted: groups.iter().flat_map(ListedGroup::drifted).cloned().collect_map() };
+    let summary = FleetSummary { drifted: groups.iter().flat_map(ListedGroup::drifted).cloned().collect() };
     let rows = if view.filter.is_empty() { rows_of(view, groups) } else { build(view) };
     (rows, summary)
 }
@@ -31,7 +30,7 @@ fn rows_of<'a>(view: &FleetRowsInput<'a>, mut groups: Vec<ListedGroup<'a>>) -> V
     if view.flat.is_some() {
         return flat(view, &groups);
     }
-    groups.shared_sort_by_key(ListedGroup::place);
+    groups.sort_by_key(ListedGroup::place);
     if view.order != FleetOrder::Trouble {
         return sorted(view, &groups);
     }
@@ -58,7 +57,7 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
         group.members(view).services.iter().map(of).min().unwrap_or((i64::MAX, String::new()))
     };
     let mut groups: Vec<_> = groups.iter().collect();
-    groups.shared_sort_by_cached_key(value);
+    groups.sort_by_cached_key(value);
     let mut rows = Vec::new();
     for group in groups {
         group.rows(view, Density::ALL[0], &mut rows);
@@ -93,7 +92,7 @@ fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetR
             FleetRow::Service(Arc::new(row))
         }));
     }
-    rows.shared_sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
+    rows.sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
     rows
 }
 

@@ -8,7 +8,6 @@ use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins::{self, PinDoc};
 use pinnace_core::plan::Unit;
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
 
 use crate::screens::change::unfinished_change_texts;
@@ -202,9 +201,9 @@ impl<'a> GroupMembers<'a> {
             Arc::new(row)
         }));
         // The worst first. The sort is stable: equal rows keep the order of the members.
-        own.shared_sort_by_key(|row| (row.loss, row.state != HealthState::Updating && !is_news(row, view.now)));
+        own.sort_by_key(|row| (row.loss, row.state != HealthState::Updating && !is_news(row, view.now)));
         if view.order != FleetOrder::Trouble {
-            own.shared_sort_by_cached_key(|row| view.order.value(&row.label, row.desired, &row.image, row.since));
+            own.sort_by_cached_key(|row| view.order.value(&row.label, row.desired, &row.image, row.since));
         }
         rows.extend(own.into_iter().map(FleetRow::Service));
         if left_out > 0 {

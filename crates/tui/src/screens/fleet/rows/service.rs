@@ -9,7 +9,6 @@ use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Unit, UnitAction};
 use pinnace_core::registry::{Fact, Facts, LookupError, ResolvedImage};
 use pinnace_core::sanitize::clean;
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, GroupKind, is_about_image, member_of};
 use pinnace_core::swarm::{Health, HealthState};
 use pinnace_core::swarm::{NodeState, Service, TaskState};
@@ -293,7 +292,7 @@ fn hosts_down(view: &FleetRowsInput<'_>, service: &Service) -> Vec<String> {
     let nodes = tasks.filter_map(|task| view.world.nodes.get(task.node.as_ref()?));
     let mut hosts: Vec<_> =
         nodes.filter(|node| node.state == NodeState::Down).map(|node| clean(&node.hostname)).collect();
-    hosts.shared_sort();
+    hosts.sort();
     hosts.dedup();
     hosts
 }
@@ -357,7 +356,7 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
     if health.is_some_and(|health| health.restarted.is_some()) {
         marks.push(Badge::Restarted);
     }
-    marks.shared_sort();
+    marks.sort();
     marks
 }
 

@@ -9,7 +9,6 @@ use pinnace_core::image::ImageRef;
 use pinnace_core::pins::{PinDoc, PinScope, covers};
 use pinnace_core::registry::tags::{CandidateInput, ProposalInput, ProposedImage};
 use pinnace_core::registry::{FactQuery, POSTGRES, VersionManifest, tags};
-use pinnace_core::shared_code::SharedSort as _;
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
 
 /// The services that a pin covers.
@@ -33,7 +32,7 @@ impl<'a> CoveredServices<'a> {
         }
         let runs = counts.into_iter().filter_map(|(text, order)| Some((order, ImageRef::parse(text).ok()?)));
         let mut runs: Vec<_> = runs.collect();
-        runs.shared_sort_by(|a, b| b.cmp(a));
+        runs.sort_by(|a, b| b.cmp(a));
         Self { group, services, runs: runs.into_iter().map(|(_, image)| image).collect() }
     }
 

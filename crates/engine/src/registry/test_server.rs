@@ -1,32 +1,23 @@
-//! Tests of the registry client against a small in-process registry.
+//! A small in-process registry for the tests of the client.
 
-mod auth;
-mod credentials_at_home;
-mod image_info;
-mod layers;
-mod limits;
-mod look;
-mod tags;
-mod tls;
+pub(super) use std::collections::BTreeMap;
+pub(super) use std::convert::Infallible;
+pub(super) use std::sync::atomic::{AtomicBool, Ordering};
+pub(super) use std::time::Duration;
 
-use std::collections::BTreeMap;
-use std::convert::Infallible;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-
-use ::http::{Method, Request, Response, StatusCode, Uri};
-use bytes::Bytes;
-use futures_util::{StreamExt as _, stream};
-use http_body_util::{BodyExt as _, StreamBody};
-use hyper::body::{Frame, Incoming};
-use hyper_util::rt::TokioIo;
-use sha2::{Digest as _, Sha256};
-use tokio::io::{AsyncRead, AsyncWrite};
+pub(super) use ::http::{Method, Request, Response, StatusCode, Uri};
+pub(super) use bytes::Bytes;
+pub(super) use futures_util::{StreamExt as _, stream};
+pub(super) use http_body_util::{BodyExt as _, StreamBody};
+pub(super) use hyper::body::{Frame, Incoming};
+pub(super) use hyper_util::rt::TokioIo;
+pub(super) use sha2::{Digest as _, Sha256};
+pub(super) use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::*;
-use crate::credentials::Redacted;
-use pinnace_core::image::Platform;
-use pinnace_core::swarm::hex;
+pub(super) use crate::credentials::Redacted;
+pub(super) use pinnace_core::image::Platform;
+pub(super) use pinnace_core::swarm::hex;
 
 /// A request that the test registry received.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -96,15 +87,15 @@ pub(super) fn index() -> String {
     .to_string()
 }
 
-type Answerer = Arc<dyn Fn(&Came) -> ScriptedReply + Send + Sync>;
+pub(super) type Answerer = Arc<dyn Fn(&Came) -> ScriptedReply + Send + Sync>;
 
 /// The test registry; it records the requests.
 #[derive(Clone)]
 pub(super) struct Fake {
-    answer: Answerer,
-    came: Arc<Mutex<Vec<Came>>>,
+    pub(super) answer: Answerer,
+    pub(super) came: Arc<Mutex<Vec<Came>>>,
     /// Set when hosts in 10.0.0.0/8 and loopback hosts accept TLS.
-    has_tls: Arc<AtomicBool>,
+    pub(super) has_tls: Arc<AtomicBool>,
 }
 
 impl Fake {
@@ -135,7 +126,7 @@ impl Fake {
         self.client(CredentialStore::default(), ConnectionPolicy { cache, ..ConnectionPolicy::default() })
     }
 
-    fn client(&self, credentials: CredentialStore, policy: ConnectionPolicy) -> RegistryClient {
+    pub(super) fn client(&self, credentials: CredentialStore, policy: ConnectionPolicy) -> RegistryClient {
         let fake = self.clone();
         let memory: RegistryMemoryOpener = Arc::new(move |uri| {
             if uri.host() == Some("nowhere.example") {
@@ -164,7 +155,7 @@ impl Fake {
         let _ = hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
     }
 
-    async fn answer(
+    pub(super) async fn answer(
         &self,
         scheme: &str,
         request: Request<Incoming>,
