@@ -26,9 +26,9 @@ pub use search::SearchArgs;
 pub use setup::{CompletionShell, CompletionsArgs, ConfigVerb, KeysArgs};
 pub use why::WhyArgs;
 
+use super::change::node::NodeVerb;
+use super::change::plan_goal::DriftChoice;
 use super::help;
-use super::node::NodeVerb;
-use super::plan_goal::DriftChoice;
 use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::GUESSES;

@@ -8,9 +8,9 @@ use tokio::time::{Instant, sleep_until};
 
 use super::Exit;
 use super::args::Verb;
-use super::clusters::ClusterChoice;
+use super::connect::clusters::ClusterChoice;
+use super::connect::session::{CliContext, Failure};
 use super::out::{ClusterLines, MergedLine, Out};
-use super::session::{CliContext, Failure};
 use super::several_clusters::{choose, exit_of, run_on_one, wants_json};
 use pinnace_core::logs::ReorderBuffer;
 use pinnace_core::sanitize::clean;

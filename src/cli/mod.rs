@@ -3,59 +3,38 @@
 //! Verbs print text for people, or JSON with `--json`, and have stable exit codes. They never prompt: if a choice is
 //! needed, they end and print the choices as commands.
 
-mod apply;
+mod change;
+mod connect;
+mod images;
+mod live;
+mod past;
+mod tools;
+
 mod args;
-mod check;
-mod cluster_guard;
-mod clusters;
-mod completion;
-mod config;
-mod config_files;
-mod console_clusters;
-mod demo;
-mod events;
 mod help;
-mod history;
-mod image_completion;
-mod image_search;
-mod inspect;
-mod journal;
-mod local_history;
-mod logs;
 mod merged_lines;
-mod node;
-mod node_conditions;
 mod out;
-mod pin_edit;
-mod plan;
-mod plan_goal;
-mod planning;
-mod record;
-mod replay;
-mod repository_tags;
-mod resume;
-mod rollback_candidates;
-mod scale;
-mod session;
 mod several_clusters;
-mod show_pins;
-mod sim;
 mod standard_output;
-mod status;
-mod why;
 
 use crate::console::ConsoleSetup;
 use crate::program_log::ProgramLog;
-use config_files::settings;
+use connect::config_files::settings;
+use connect::session::{CliContext, offset, usage};
 pub use out::Out;
-use session::{CliContext, offset, usage};
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use args::{Args, JournalVerb, Verb};
+use change::{apply, check, node, plan, resume, scale};
+use connect::console_clusters;
+pub use connect::session::{Failure, TestContext};
+use images::{image_search, inspect};
+use live::{logs, show_pins, status, why};
+use past::{events, history, journal, record};
 use pinnace_core::plan::RedeployImage;
-pub use session::{Failure, TestContext};
+use tools::{completion, config, demo, replay, sim};
 
 /// The result of a verb; the number is the exit code of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

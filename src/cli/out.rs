@@ -194,7 +194,7 @@ impl Out {
     /// Prints a plan for people.
     pub fn plan(&self, plan: &Plan) {
         let active = plan.active().count();
-        self.line(&format!("plan {} · {} · {}", plan.id, plan.group, super::apply::counted(active, "unit")));
+        self.line(&format!("plan {} · {} · {}", plan.id, plan.group, super::change::apply::counted(active, "unit")));
         let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
         self.findings(&first);
         let mut rows = Vec::new();

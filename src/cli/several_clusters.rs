@@ -7,8 +7,8 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use serde_json::Value;
 
 use super::args::{JournalVerb, Verb};
-use super::clusters::{self, ClusterChoice};
-use super::session::{CliContext, Failure, Session, usage};
+use super::connect::clusters::{self, ClusterChoice};
+use super::connect::session::{CliContext, Failure, Session, usage};
 use super::{Exit, Out, verb};
 use pinnace_core::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};

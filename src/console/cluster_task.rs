@@ -11,7 +11,6 @@ use tokio::sync::{Notify, watch};
 use super::event_loop::MsgSender;
 use super::external_deploys::tell_earlier_events;
 use super::start::ConsoleCluster;
-use futures_util::FutureExt as _;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::observe::{OperatorAttention, observe};

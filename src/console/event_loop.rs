@@ -9,7 +9,6 @@ use rustix::process::{Signal, getpgid, getpgrp, getsid};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 
-use futures_util::FutureExt as _;
 use pinnace_core::finding::Severity;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;

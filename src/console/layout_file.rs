@@ -9,7 +9,6 @@ use tokio::task::JoinHandle;
 
 use super::effects::notice;
 use super::event_loop::MsgSender;
-use futures_util::FutureExt as _;
 use pinnace_core::finding::Severity;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
 use pinnace_tui::remembered::RememberedLayout;

@@ -22,6 +22,7 @@ pub mod node_report;
 pub mod pins;
 pub mod placement_diagnosis;
 pub mod plan;
+pub mod problem;
 pub mod product;
 pub mod redacted;
 pub mod registry;

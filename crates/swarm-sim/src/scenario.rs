@@ -640,8 +640,6 @@ mod tests {
         assert!(!there.is_empty() && !there.contains(&TaskState::Running), "it had tasks before: {there:?}");
     }
 
-    use serde_json::{Value, json};
-
     /// Two compact entries that expand to two images and two services.
     const COMPACT: &str = r#"
         [values]

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde_json::{Value, json};
 
 use crate::lab::{Group, Image, Lab, Program, limit, wait_for};
-use crate::proxy::{Act, Call, Proxy, When};
-use crate::terminal::Terminal;
+use crate::support::proxy::{Act, Call, Proxy, When};
+use crate::support::terminal::Terminal;
 use rows::{ROWS, Row, lay};
 
 /// The number of rows that run at the same time. With all of them, the engines lag for the tests beside this one.

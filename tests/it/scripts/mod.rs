@@ -1,58 +1,18 @@
 //! Tests of the whole program on the simulated swarm under tokio's paused clock. The verbs run in this process, over
 //! connections that a hook can cut, and days of waiting take no real time.
 
-mod all_clusters;
-mod automatic_rollback;
-mod cluster_states;
-mod crashes;
-mod custom_images;
-mod databases;
-mod demo_world;
-mod drift;
-mod engines;
-mod events;
-mod filtered;
+mod changes;
+mod clusters;
+mod cost;
+mod diagnosis;
+mod history;
+mod plans;
+mod safety;
+
 mod findings;
-mod follow_change;
-mod frame_sizes;
-mod guards;
-mod history_events;
-mod jobs;
-mod journal;
-mod journal_faults;
 mod keys;
-mod kills;
-mod logs;
-mod long_run;
-mod marks;
-mod merged_lines;
-mod node_screen;
-mod nodes;
-mod one_shots;
-mod other_edits;
-mod outages;
-mod permanent;
-mod placement;
-mod plan_options;
-mod protected;
 mod random;
-mod read_only;
-mod rollback_candidates;
 mod rollouts;
-mod run_evidence;
-mod saved_plans;
-mod scale;
-mod service_events;
-mod several_clusters;
-mod slips;
-mod slow;
-mod stale_plans;
-mod trouble;
-mod unreadable_entries;
-mod unreadable_records;
-mod versions;
-mod wording;
-mod work_limits;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -85,7 +45,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::lab::{Said, raw_spec};
-use crate::proxy::{Act, Call, Count, When};
+use crate::support::proxy::{Act, Call, Count, When};
 
 const WORLD: &str = include_str!("world.toml");
 

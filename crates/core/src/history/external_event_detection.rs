@@ -551,13 +551,10 @@ mod tests {
         }
     }
 
-    use std::collections::BTreeMap;
-
     use crate::history::{TimelineEntry, timeline};
-    use crate::journal::{ChangeSlot, UnwatchedTime, slot_name};
-    use crate::sample;
-    use crate::swarm::{REPLICAS, ServiceMode, SpecDifference, UntouchedHash, UpdateState, UpdateStatus};
-    use crate::world::Observation;
+    use crate::journal::UnwatchedTime;
+
+    use crate::swarm::{REPLICAS, ServiceMode, SpecDifference, UntouchedHash};
 
     const ENV: &str = "/TaskTemplate/ContainerSpec/Env";
 
@@ -589,7 +586,7 @@ mod tests {
         Service { update: Some(update), ..service }
     }
 
-    fn world(service: Service) -> World {
+    fn journaled(service: Service) -> World {
         listed(service, 100)
     }
 
@@ -639,13 +636,13 @@ mod tests {
                 vec![(60, "deployed web: 1 (was 0); 1 replica → 2 replicas; environment (MODE)")],
             ),
         ] {
-            assert_eq!(look(&mut world(service)), said(&lines));
+            assert_eq!(look(&mut journaled(service)), said(&lines));
         }
     }
 
     #[test]
     fn edits_between_two_looks_are_all_known_with_their_times() {
-        let mut world = world(edited(&[], 10, 5000));
+        let mut world = journaled(edited(&[], 10, 5000));
         let edits = [replicas(3, 1), replicas(1, 3), SpecDifference::of("/Labels")];
         for ((index, seconds), edit) in [(11, 30), (12, 29), (13, 28)].into_iter().zip(edits) {
             world.apply(Observation::SomeServices(vec![edited(&[edit], index, seconds)]), ago(seconds));
@@ -717,7 +714,7 @@ mod tests {
             // The list may have been made before the service.
             (young, vec![list(vec![])], 50, vec![]),
         ] {
-            let mut world = world(first);
+            let mut world = journaled(first);
             for one in seen {
                 world.apply(one, ago(at));
             }
@@ -731,7 +728,7 @@ mod tests {
         for (first_watch, lines) in
             [(None, vec![]), (Some(400), vec![]), (Some(600), vec![(500, "created web: with r/web:1")])]
         {
-            let mut world = world(created.clone());
+            let mut world = journaled(created.clone());
             let gaps = first_watch.map(|until| UnwatchedTime { from: None, until: ago(until) });
             world.apply(Observation::Unwatched(gaps.into_iter().collect()), sample::NOW);
             assert_eq!(look(&mut world), said(&lines));
@@ -807,7 +804,7 @@ mod tests {
             (started(labels(50), 50), false, true),
             (started(labels(95), 95), false, false),
         ] {
-            let mut world = world(service.clone());
+            let mut world = journaled(service.clone());
             with_change(&mut world, &service, is_read);
             let EventSearch { events, queries } = search_events(&world, &[], sample::NOW);
             assert_eq!(events.len(), usize::from(is_event), "{service:?}");
@@ -817,7 +814,7 @@ mod tests {
 
     #[test]
     fn services_that_come_and_go_all_day_are_forgotten() {
-        let mut world = world(edited(&[], 10, 5000));
+        let mut world = journaled(edited(&[], 10, 5000));
         for nth in 0..1100 {
             let job = Service { id: format!("job-{nth}"), name: format!("job-{nth}"), ..edited(&[], 10, 5000) };
             world.apply(Observation::SomeServices(vec![job.clone()]), ago(2000 - nth));
@@ -845,7 +842,7 @@ mod tests {
         for (is_restart, line) in [(false, "edited web: environment (FOO)"), (true, "restarted web: new tasks ordered")]
         {
             let edit = |nth, seconds| if is_restart { restart(nth, seconds) } else { variable(nth, seconds) };
-            let mut world = world(edited(&[], 10, 5000));
+            let mut world = journaled(edited(&[], 10, 5000));
             let mut all = Vec::new();
             for (nth, seconds) in [(1, 50), (2, 30), (3, 10)] {
                 world.apply(Observation::SomeServices(vec![edit(nth, seconds)]), ago(seconds));
@@ -879,7 +876,7 @@ mod tests {
             service.places = sample::places("r/web:2");
             service.places.force.value = Some(force.into());
             service.labels.insert(crate::swarm::STACK_IMAGE.into(), "r/web:2".into());
-            let found = external_events(&world(service), &[], sample::NOW);
+            let found = external_events(&journaled(service), &[], sample::NOW);
             assert_eq!(found.iter().map(|event| event.by.as_str()).collect::<Vec<_>>(), [by], "{differs:?}");
             assert_eq!(TimelineEntry::Event(&found[0]).describe(), line);
         }
@@ -890,7 +887,7 @@ mod tests {
         let next = || Service { id: "next-id".into(), created: Some(ago(50)), previous: None, ..edited(&[], 20, 50) };
         let lines = ["removed web: its image was r/web:1", "created web: with r/web:1"];
         for looks_between in [false, true] {
-            let mut world = world(Service { created: Some(ago(5000)), ..edited(&[], 10, 5000) });
+            let mut world = journaled(Service { created: Some(ago(5000)), ..edited(&[], 10, 5000) });
             let first = UnwatchedTime { from: None, until: ago(6000) };
             world.apply(Observation::Unwatched(vec![first]), sample::NOW);
             look(&mut world);

@@ -756,12 +756,11 @@ mod tests {
     }
 
     use crate::finding::Code;
-    use crate::pins;
     use crate::plan::CredentialOrigin;
     use crate::plan::options::{CredentialPolicy, UpdateOrderOption};
 
     fn planned(world: &World, facts: &Facts, goal: &Goal, manner: &PlanOptions) -> Plan {
-        super::super::plan(goal, manner, world, facts, sample::NOW).plan
+        super::plan(goal, manner, world, facts, sample::NOW).plan
     }
 
     fn names(plan: &Plan) -> Vec<&str> {
@@ -848,7 +847,7 @@ mod tests {
         let ran = sample::task("old", &sample::service("pg-n2-c", OLD), "c", crate::swarm::TaskState::Shutdown, 500);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
         let goal = back(Scope::Service(service.name));
-        let draft = super::plan(&goal, &world, &facts, sample::NOW);
+        let draft = self::plan(&goal, &world, &facts, sample::NOW);
         assert!(draft.wants.is_empty(), "not even whether there are any: {:?}", draft.wants);
         assert_eq!(draft.plan.units[0].credentials, CredentialOrigin::Previous);
     }
@@ -880,7 +879,7 @@ mod tests {
         service.places = sample::places(OLD);
         (service.exclusive, service.policy.start_first) = (true, false);
         for service in [service, instance] {
-            let mut world = super::world();
+            let mut world = self::world();
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
             let plan = planned(&world, &facts, &goal, &manner);
             assert!(plan.units[0].edits.iter().all(|edit| edit.path != "/UpdateConfig"));
@@ -1031,7 +1030,7 @@ mod tests {
         assert_eq!((undo.units[0].to.digest.clone(), labels(&undo)), (Some(digest("2")), vec!["undo rollback"; 2]));
         carry_out(&mut world, &undo, ChangeState::Done, "dd");
         assert_eq!(describe(&world), "undo rollback, to 2 · 2 services");
-        let again = plan(&super::back(Scope::Group), &world, &facts, sample::NOW).plan;
+        let again = plan(&self::back(Scope::Group), &world, &facts, sample::NOW).plan;
         assert_eq!((again.units[0].to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
     }
 

@@ -12,7 +12,6 @@ use tokio::sync::{mpsc, oneshot, watch};
 use crate::clock::Clock;
 use crate::docker::DockerError;
 use crate::journal::Journal;
-use futures_util::FutureExt as _;
 use pinnace_core::journal::{ChangeSlot, SlotContent};
 
 /// The interval between heartbeats.

@@ -119,8 +119,8 @@ mod tests {
     use crate::registry::*;
 
     fn acceptor(protocols: &[&[u8]]) -> tokio_rustls::TlsAcceptor {
-        let certs = CertificateDer::from_pem_slice(include_bytes!("../testdata/server.crt")).unwrap();
-        let key = PrivateKeyDer::from_pem_slice(include_bytes!("../testdata/server.key")).unwrap();
+        let certs = CertificateDer::from_pem_slice(include_bytes!("testdata/server.crt")).unwrap();
+        let key = PrivateKeyDer::from_pem_slice(include_bytes!("testdata/server.key")).unwrap();
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let mut config = rustls::ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
@@ -163,7 +163,7 @@ mod tests {
         let certs = tempfile::tempdir().unwrap();
         let folder = certs.path().join(&host);
         std::fs::create_dir(&folder).unwrap();
-        std::fs::write(folder.join("ca.crt"), include_bytes!("../testdata/ca.crt")).unwrap();
+        std::fs::write(folder.join("ca.crt"), include_bytes!("testdata/ca.crt")).unwrap();
         assert!(registry(Some(certs.path().to_owned()), "").look(&wanted).await.is_ok());
 
         let why = registry(None, "").look(&wanted).await.unwrap_err();

@@ -11,7 +11,7 @@ use swarm_sim::{Fault, PlannedFault, ServiceUpdate, World, plan_fault, reference
 
 use super::keys::Desk;
 use super::*;
-use crate::rollback::is_spliced;
+use crate::changes::rollback::is_spliced;
 use crate::rollouts::rows::{ROWS, Row};
 
 /// Returns a scenario with three managers and a registry with `app:1`, `app:2` and an

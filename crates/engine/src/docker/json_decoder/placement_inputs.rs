@@ -171,9 +171,8 @@ mod tests {
 
     use serde::Deserialize;
     use serde_json::value::RawValue;
-    use serde_json::{Value, from_str, json};
+    use serde_json::{Value, from_str};
 
-    use crate::docker::fake_engine::capture;
     use crate::docker::json_decoder;
     use pinnace_core::placement_diagnosis::{NodeVerdict, diagnose};
     use pinnace_core::sample;

@@ -1,0 +1,129 @@
+//! The edit of a group's pins that a command line asks for: `--pin`, `--unpin` or `--pins`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use crate::cli::args::PinEditArgs;
+use crate::cli::connect::config_files::LARGEST;
+use crate::cli::connect::session::{Failure, Session, usage};
+use pinnace_core::check::{first_names, members};
+use pinnace_core::finding::{Finding, gathered};
+use pinnace_core::pins::{self, PinScope};
+use pinnace_core::plan::Plan;
+use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::world::World;
+use pinnace_engine::private_files::read_text;
+
+/// An edited pin document, with findings about its import.
+#[derive(Default)]
+pub struct EditedPinDoc {
+    /// The TOML text of the document.
+    pub text: String,
+    /// Findings about parts of another format that could not be imported.
+    pub remarks: Vec<Finding>,
+    /// The pins that the command line sets or clears by name.
+    pub set: BTreeSet<PinScope>,
+}
+
+impl EditedPinDoc {
+    /// Moves the findings into a plan.
+    pub fn remarked(&mut self, plan: &mut Plan) {
+        if !self.remarks.is_empty() {
+            plan.findings.append(&mut self.remarks);
+            plan.findings = gathered(std::mem::take(&mut plan.findings));
+        }
+    }
+}
+
+/// Returns the group's pin document in force with an edit applied.
+///
+/// # Errors
+/// If the edit names something unknown or contradicts itself, or the record in force cannot be read.
+pub async fn edited(
+    session: &Session,
+    world: &mut World,
+    group: &GroupKey,
+    edit: &PinEditArgs,
+) -> Result<EditedPinDoc, Failure> {
+    if let Some(file) = &edit.pins {
+        return from_file(file, world, group);
+    }
+    let mut text = session.pins_in_force(world, group).await?;
+    let mut set = BTreeSet::new();
+    for PinChange { key, image, .. } in changes(edit, &text, world, group)? {
+        match image {
+            Some(image) => set.extend([pins::pin(&mut text, world, group, &key, image)]),
+            None => set.extend(pins::unpin(&mut text, world, group, &key)),
+        }
+    }
+    Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
+}
+
+fn from_file(file: &Path, world: &World, group: &GroupKey) -> Result<EditedPinDoc, Failure> {
+    let name = file.display();
+    let text = read_text(file, LARGEST)
+        .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
+    if !pins::is_json(&text) {
+        return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
+    }
+    let taken = pins::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
+    Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() })
+}
+
+/// One `--pin` or `--unpin`.
+struct PinChange<'a> {
+    /// The option as it was typed.
+    typed: String,
+    key: PinScope,
+    /// `None` clears the pin.
+    image: Option<&'a str>,
+}
+
+/// Reads the options, of which no two may want different things of one pin.
+fn changes<'a>(
+    edit: &'a PinEditArgs,
+    in_force: &str,
+    world: &World,
+    group: &GroupKey,
+) -> Result<Vec<PinChange<'a>>, Failure> {
+    let mut changes = Vec::new();
+    for pin in &edit.pin {
+        let (member, image) = pin.split_once('=').map_or((None, pin.as_str()), |(member, image)| (Some(member), image));
+        let key = key(world, group, member)?;
+        if image.trim().is_empty() {
+            let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
+            return Err(usage(format!("`--pin {pin}` names no image"), hint));
+        }
+        changes.push(PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) });
+    }
+    let in_force = pins::read(in_force).pins;
+    for member in &edit.unpin {
+        // A pin outlives its service.
+        let left_over = [PinScope::Service(member.clone()), PinScope::Member(member.clone())];
+        let key = key(world, group, (member != ".").then_some(member.as_str()))
+            .or_else(|unknown| left_over.into_iter().find(|key| in_force.contains_key(key)).ok_or(unknown))?;
+        changes.push(PinChange { typed: format!("--unpin {member}"), key, image: None });
+    }
+    let mut earlier = BTreeMap::new();
+    for change in &changes {
+        let other = earlier.insert(pins::synonyms(world, group, &change.key), change);
+        if let Some(other) = other.filter(|other| other.image != change.image) {
+            let message =
+                format!("`{}` and `{}` contradict each other: they name the same pin", other.typed, change.typed);
+            return Err(usage(message, "leave one of them out"));
+        }
+    }
+    Ok(changes)
+}
+
+fn key(world: &World, group: &GroupKey, member: Option<&str>) -> Result<PinScope, Failure> {
+    let known = || format!("choose one of: {}", first_names(&members(group, world)));
+    match member {
+        None if group.kind == GroupKind::Stack => {
+            Err(usage(format!("{group} has one image for each service: name a member, `--pin MEMBER=REF`"), known()))
+        }
+        None => Ok(PinScope::Group),
+        Some(member) => pins::key_for(world, group, member)
+            .ok_or_else(|| usage(format!("{group} has no member or service `{member}`"), known())),
+    }
+}

@@ -1,0 +1,76 @@
+//! `pinnace scale`: sets the number of replicas of services, as a plan like any other.
+
+use std::collections::BTreeMap;
+
+use super::apply;
+use super::planning::PlanWithInput;
+use crate::cli::Exit;
+use crate::cli::args::{PlanArgs, ScaleArgs};
+use crate::cli::connect::session::{CliContext, Failure, Session, usage};
+use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
+use pinnace_core::selector;
+use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
+use pinnace_core::world::World;
+
+/// Plans the numbers of replicas, and applies the plan unless it has only to be shown or saved.
+pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    let goal = goal(&world, &args.replicas)?;
+    let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };
+    let planned = PlanWithInput::up(&session, &mut world, goal, &ways).await?;
+    if args.dry_run || args.out.is_some() {
+        return planned.show(&session, args.out.as_deref(), args.json);
+    }
+    apply::carry_out(&session, planned.draft, &args.apply, args.json).await
+}
+
+/// Returns the goal for arguments such as `web_api=5` or `web_api=+1`; all services have to be of one group.
+fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
+    let mut replicas = BTreeMap::new();
+    let mut groups: Vec<GroupKey> = Vec::new();
+    for arg in args {
+        let wrong = |message: String| {
+            usage(
+                message,
+                "write a number such as `web_api=3`, or a difference such as `web_api=+1`; 0 stops a service",
+            )
+        };
+        let parts = arg.rsplit_once('=').filter(|(_, count)| ReplicaTarget::read(count, u64::MAX).is_ok());
+        let (name, count) = parts.ok_or_else(|| wrong(format!("`{arg}` is not SERVICE=N")))?;
+        let (group, service) = service(world, name)?;
+        let target = match service.mode {
+            ServiceMode::Replicated(now) => {
+                ReplicaTarget::read(count, now).map_err(|why| wrong(format!("{}: {why}", service.name)))?
+            }
+            // The plan says why it cannot be scaled to any number.
+            _ => ReplicaTarget::Start,
+        };
+        if replicas.insert(service.name.clone(), target).is_some() {
+            return Err(usage(format!("`{}` is named twice", service.name), "name each service once"));
+        }
+        if !groups.contains(&group) {
+            groups.push(group);
+        }
+    }
+    if let [group] = groups.as_slice() {
+        Ok(Goal::Scale { group: group.clone(), replicas })
+    } else {
+        let names = groups.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        Err(usage(format!("the services belong to several groups: {names}"), "scale those of each group separately"))
+    }
+}
+
+/// Resolves the name of a service, or of a member with a single service.
+fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a Service), Failure> {
+    let (group, scope): (GroupKey, Scope) = selector::target(world, name)?;
+    let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();
+    match found.as_slice() {
+        [service] => Ok((group, service)),
+        [] => Err(usage(format!("{group} has no service any more"), "run `pinnace status` to list the services")),
+        _ => {
+            let names = found.iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ");
+            Err(usage(format!("`{name}` has several services"), format!("choose one of: {names}")))
+        }
+    }
+}

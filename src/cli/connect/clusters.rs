@@ -1,0 +1,253 @@
+//! The clusters that a command line or the configuration names, and how each is reached.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::session::{Failure, TestContext, usage};
+use crate::cli::args::CommonArgs;
+use pinnace_engine::docker::{Docker, DockerError, Endpoint, EndpointInputs, EngineAddress};
+use pinnace_tui::config::{ClusterSettings, Config, EndpointSetting};
+
+/// The name of Docker's own context: `DOCKER_HOST`, else the socket of this machine.
+const DEFAULT: &str = "default";
+
+/// The managers of a cluster.
+#[derive(Clone, Debug)]
+pub struct ClusterEndpoint {
+    /// The manager to use first.
+    pub first: Endpoint,
+    /// The managers to use when the first one does not answer.
+    others: Vec<EngineAddress>,
+}
+
+impl ClusterEndpoint {
+    /// Creates the client; nothing is sent yet.
+    pub fn connect(&self, read_only: bool) -> Result<Docker, DockerError> {
+        Docker::with_other_managers(self.first.clone(), &self.others, read_only)
+    }
+
+    /// Returns the addresses of all managers.
+    pub fn addresses(&self) -> Vec<String> {
+        std::iter::once(&self.first.host).chain(&self.others).map(|host| canonical(&host.address())).collect()
+    }
+
+    /// Returns the endpoint that flags and environment select for a command without a choice of its own.
+    fn current(host: Option<String>) -> Result<Self, DockerError> {
+        EndpointInputs::from_env(host, None).endpoint().map(Self::from)
+    }
+
+    fn of_context(name: &str) -> Result<Self, DockerError> {
+        EndpointInputs::from_env(None, Some(name.to_owned())).endpoint().map(Self::from)
+    }
+
+    /// Returns the endpoint of a cluster of the configuration.
+    pub fn configured(settings: &ClusterSettings) -> Result<Self, DockerError> {
+        let hosts = match &settings.reach {
+            EndpointSetting::Context(context) => return Self::of_context(context),
+            EndpointSetting::Hosts(hosts) => hosts,
+        };
+        let endpoint = |host: &String| EndpointInputs::from_env(Some(host.clone()), None).endpoint();
+        let mut all = hosts.iter().map(endpoint).collect::<Result<Vec<_>, _>>()?.into_iter();
+        let nothing = || DockerError::Endpoint {
+            why: format!("cluster {} has no host", settings.name),
+            hint: "name its managers under `host` in the configuration".to_owned(),
+        };
+        Ok(Self { first: all.next().ok_or_else(nothing)?, others: all.map(|endpoint| endpoint.host).collect() })
+    }
+}
+
+/// Returns an address in the one form that all ways to write it share: a socket without links and `..`.
+pub fn canonical(address: &str) -> String {
+    let path = address.strip_prefix("unix://").and_then(|path| Path::new(path).canonicalize().ok());
+    path.map_or_else(|| address.to_owned(), |path| EngineAddress::Unix(path).address())
+}
+
+impl From<Endpoint> for ClusterEndpoint {
+    fn from(first: Endpoint) -> Self {
+        Self { first, others: Vec::new() }
+    }
+}
+
+/// A cluster that a command works on.
+#[derive(Clone)]
+pub struct ClusterChoice {
+    /// The name of the cluster: that of the configuration, its Docker context, or its address.
+    pub name: String,
+    /// The way to reach it, or the reason why there is none.
+    pub reach: Result<ClusterReach, DockerError>,
+    /// Set for a Docker context that neither the command line nor the configuration names. Its engine may be in no swarm.
+    pub is_unnamed: bool,
+}
+
+/// The way to reach a cluster.
+#[derive(Clone)]
+pub enum ClusterReach {
+    /// The cluster's managers.
+    Endpoint(ClusterEndpoint),
+    /// A swarm that the caller provides.
+    Given(TestContext),
+}
+
+impl ClusterChoice {
+    fn new(name: &str, reach: Result<ClusterEndpoint, DockerError>) -> Self {
+        Self { name: name.to_owned(), reach: reach.map(ClusterReach::Endpoint), is_unnamed: false }
+    }
+
+    /// Returns a cluster of the configuration.
+    pub fn configured(settings: &ClusterSettings) -> Self {
+        Self::new(&settings.name, ClusterEndpoint::configured(settings))
+    }
+
+    /// Returns the addresses of its managers; none if it cannot be reached.
+    pub fn addresses(&self) -> Vec<String> {
+        match &self.reach {
+            Ok(ClusterReach::Endpoint(endpoint)) => endpoint.addresses(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Returns the one cluster that a command line selects.
+///
+/// # Errors
+/// If no endpoint can be determined, or the name means two clusters.
+pub fn one(common: &CommonArgs, config: &Config) -> Result<ClusterChoice, Failure> {
+    let Some(name) = common.context.first() else {
+        let endpoint = ClusterEndpoint::current(common.host.clone()).map_err(|fault| unusable(&fault))?;
+        return Ok(ClusterChoice::new(&endpoint.first.name.clone(), Ok(endpoint)));
+    };
+    let choice = named(name, config)?;
+    choice.reach.as_ref().map_err(unusable)?;
+    Ok(choice)
+}
+
+/// Returns the failure of a command line that names an unusable endpoint.
+fn unusable(fault: &DockerError) -> Failure {
+    usage(fault.to_string(), fault.hint())
+}
+
+/// Finds a cluster by its name: a Docker context, or a cluster of the configuration.
+fn named(name: &str, config: &Config) -> Result<ClusterChoice, Failure> {
+    let context = ClusterEndpoint::of_context(name);
+    let Some(settings) = config.settings.clusters.iter().find(|one| one.name == name) else {
+        return Ok(ClusterChoice::new(name, context));
+    };
+    let configured = ClusterChoice::configured(settings);
+    // A command must not go to the other cluster of the same name.
+    if context.is_ok_and(|context| !configured.addresses().contains(&canonical(&context.first.host.address()))) {
+        return Err(usage(
+            format!("`{name}` is a Docker context, and a cluster of the configuration with another address"),
+            "rename the cluster in the configuration, or name the address with --host",
+        ));
+    }
+    Ok(configured)
+}
+
+/// Returns the clusters that a command line selects: those that it names, else those of the configuration and the present one.
+/// `--all` adds all Docker contexts.
+///
+/// # Errors
+/// If a name means two clusters, or no cluster is known.
+pub fn several(common: &CommonArgs, config: &Config) -> Result<Vec<ClusterChoice>, Failure> {
+    if common.host.is_some() {
+        return one(common, config).map(|one| vec![one]);
+    }
+    if !common.context.is_empty() {
+        let all = common.context.iter().map(|name| named(name, config)).collect::<Result<Vec<_>, _>>()?;
+        return Ok(without_doubles(all));
+    }
+    let mut all = configured(config);
+    let current = ClusterEndpoint::current(None);
+    // The socket of a machine without an engine is no cluster.
+    let is_absent = matches!(&current, Ok(ClusterEndpoint { first: Endpoint { host: EngineAddress::Unix(path), .. }, .. })
+        if !path.exists());
+    let is_named = EndpointInputs::from_env(None, None).names_endpoint();
+    if is_named || !is_absent {
+        let name = current.as_ref().map_or_else(|_| DEFAULT.to_owned(), |endpoint| endpoint.first.name.clone());
+        all.push(ClusterChoice { is_unnamed: !is_named, ..ClusterChoice::new(&name, current) });
+    }
+    if common.all {
+        all.extend(contexts());
+    }
+    if all.is_empty() {
+        return Err(usage("no cluster is known here", "name one with --context or --host, or in the configuration"));
+    }
+    Ok(without_doubles(all))
+}
+
+/// Returns the clusters that a console lists beside the one that it opens on.
+pub fn of_console(common: &CommonArgs, config: &Config) -> Vec<ClusterChoice> {
+    if common.context.len() > 1 {
+        return common.context.iter().skip(1).filter_map(|name| named(name, config).ok()).collect();
+    }
+    without_doubles(configured(config).into_iter().chain(contexts()).collect())
+}
+
+fn configured(config: &Config) -> Vec<ClusterChoice> {
+    config.settings.clusters.iter().map(ClusterChoice::configured).collect()
+}
+
+/// Returns Docker's contexts, and those that cannot be read with the reason.
+pub fn contexts() -> Vec<ClusterChoice> {
+    let list = EndpointInputs::from_env(None, None).contexts();
+    let context = |name: &String| ClusterChoice::new(name, ClusterEndpoint::of_context(name));
+    let broken = |why: &String| {
+        let hint = "repair or remove the context: docker context rm".to_owned();
+        ClusterChoice::new("of a Docker context", Err(DockerError::Endpoint { why: why.clone(), hint }))
+    };
+    let all = list.names.iter().map(context).chain(list.unreadable.iter().map(broken));
+    all.map(|choice| ClusterChoice { is_unnamed: true, ..choice }).collect()
+}
+
+/// Removes clusters whose addresses all belong to an earlier one, and distinguishes Docker contexts from other clusters with
+/// their name.
+fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
+    let mut left: Vec<ClusterChoice> = Vec::new();
+    for mut choice in all {
+        let addresses = choice.addresses();
+        let is_known = |known: &ClusterChoice| {
+            let known = known.addresses();
+            !addresses.is_empty() && addresses.iter().all(|address| known.contains(address))
+        };
+        if left.iter().any(is_known) {
+            continue;
+        }
+        if choice.is_unnamed && left.iter().any(|known| known.name == choice.name) {
+            choice.name.push_str(" (context)");
+        }
+        left.push(choice);
+    }
+    left
+}
+
+/// Returns the names of the Docker contexts with one of these addresses.
+pub fn context_names(addresses: &[String]) -> Vec<String> {
+    let names = EndpointInputs::from_env(None, None).contexts().names.into_iter();
+    let is_one = |name: &String| {
+        let context = ClusterEndpoint::of_context(name);
+        context.is_ok_and(|context| context.addresses().iter().any(|address| addresses.contains(address)))
+    };
+    names.filter(is_one).collect()
+}
+
+/// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
+/// engine that flags and environment select.
+pub fn known_names(common: &CommonArgs, config: &Config) -> Vec<String> {
+    let configured = config.settings.clusters.iter().map(|one| one.name.clone());
+    let contexts = EndpointInputs::from_env(None, None).contexts().names;
+    let selected = one(common, config).ok().map(|choice| choice.name);
+    configured.chain(contexts).chain(selected).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// Returns the given swarms that a command line selects: those that it names, else all.
+pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<ClusterChoice> {
+    let choice = |(name, context): &(String, TestContext)| ClusterChoice {
+        name: name.clone(),
+        reach: Ok(ClusterReach::Given(context.clone())),
+        is_unnamed: false,
+    };
+    if common.context.is_empty() {
+        return given.iter().map(choice).collect();
+    }
+    common.context.iter().filter_map(|wanted| given.iter().find(|(name, _)| name == wanted)).map(choice).collect()
+}

@@ -1,0 +1,149 @@
+//! The clusters of a console: the one that it opens on, those of the configuration, and Docker's contexts.
+
+use super::cluster_guard::guard_of;
+use super::clusters::{self, ClusterChoice, ClusterReach, canonical};
+use super::session::{CliContext, Failure, Session, offset, operator_credentials};
+use crate::cli::args::CommonArgs;
+use crate::console::{ConsoleCluster, ConsoleSetup};
+use pinnace_engine::cluster::Cluster;
+use pinnace_engine::docker::EndpointInputs;
+use pinnace_tui::state::WriteProtection;
+
+/// Collects the clusters, the one that the command line selects first.
+///
+/// # Errors
+/// If that one cannot be used.
+pub fn console_setup(stage: &CliContext) -> Result<ConsoleSetup, Failure> {
+    let session = Session::open_first(stage)?;
+    let inputs = EndpointInputs::from_env(None, None);
+    let is_named = stage.common.names_one() || inputs.names_endpoint();
+    let mut setup = ConsoleSetup { is_named, ..session.into_parts(&stage.common) };
+    if !is_named {
+        drop_absent(&mut setup.clusters);
+    }
+    Ok(setup)
+}
+
+/// Removes the first cluster if its unix socket does not exist and others are configured: the socket of a machine without an
+/// engine is no cluster.
+fn drop_absent(clusters: &mut Vec<ConsoleCluster>) {
+    let has_others = clusters.iter().skip(1).any(|other| other.is_open);
+    let address = clusters.first().map(|first| first.cluster.docker.address()).unwrap_or_default();
+    if has_others && address.strip_prefix("unix://").is_some_and(|path| !std::path::Path::new(path).exists()) {
+        clusters.remove(0);
+    }
+}
+
+impl Session {
+    /// Converts the session into the arguments of the console: this cluster first, then those of the configuration file, then
+    /// Docker's other contexts, which are connected once they are opened, or at once with `--all`.
+    pub fn into_parts(self, common: &CommonArgs) -> ConsoleSetup {
+        let read_only = common.read_only || self.config.settings.read_only;
+        let is_local = self.cluster.journal.is_local();
+        let first = ConsoleCluster { name: self.name, cluster: self.cluster, guard: self.guard, is_open: true };
+        let (mut clusters, mut unusable) = (vec![first], Vec::new());
+        for choice in clusters::of_console(common, &self.config) {
+            let addresses = choice.addresses();
+            let ClusterChoice { name, reach, is_unnamed } = choice;
+            let settings = self.config.settings.clusters.iter().find(|one| one.name == name).filter(|_| !is_unnamed);
+            let guard = guard_of(&self.config.settings, &name, &addresses, read_only);
+            let docker = reach.and_then(|reach| match reach {
+                ClusterReach::Endpoint(endpoint) => endpoint.connect(guard == WriteProtection::ReadOnly).map(Some),
+                ClusterReach::Given(_) => Ok(None),
+            });
+            let docker = match docker {
+                Ok(Some(docker)) => docker,
+                Ok(None) => continue,
+                Err(fault) => {
+                    unusable.push((format!("cluster {name} is left out: {fault}"), fault.hint()));
+                    continue;
+                }
+            };
+            // The cluster of the command line may be one of these: then the file's name and guard apply to it.
+            let is_known =
+                |known: &&mut ConsoleCluster| addresses.contains(&canonical(&known.cluster.docker.address()));
+            let known = clusters.iter_mut().find(is_known);
+            if let Some(known) = known {
+                if settings.is_some() {
+                    (known.name, known.guard) = (name, guard.max(known.guard));
+                }
+                continue;
+            }
+            docker.expect_swarm(settings.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
+            let cluster = Cluster::new(docker, operator_credentials()).with_versions(self.versions.clone());
+            let cluster = cluster.with_state(self.state.clone());
+            let cluster = if is_local { cluster.with_local_journal() } else { cluster };
+            // A guarded context may be the same swarm as the first cluster.
+            let is_open = common.all || !is_unnamed || guard > self.guard;
+            clusters.push(ConsoleCluster { name, cluster, guard, is_open });
+        }
+        let (state, config, warnings) = (self.state, self.config, self.warnings);
+        ConsoleSetup { clusters, unusable, is_named: true, state, config, warnings, offset: offset(), record: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::Out;
+    use pinnace_engine::credentials::CredentialStore;
+    use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
+    use pinnace_engine::version_manifest::VersionManifestLoader;
+    use pinnace_tui::config::{ConfigTexts, SourceText};
+
+    /// Returns a session at an endpoint, with this configuration.
+    fn session(endpoint: Endpoint, text: &str) -> Session {
+        let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
+        let (config, warnings) = pinnace_tui::config::load(&texts);
+        assert_eq!((config.settings.clusters.len(), warnings.len()), (1, 0), "{warnings:?}");
+        let docker = Docker::new(endpoint, true).unwrap();
+        Session {
+            name: "here".to_owned(),
+            guard: WriteProtection::ReadOnly,
+            out: Out::default(),
+            cluster: Cluster::new(docker, CredentialStore::default()),
+            state: None,
+            versions: VersionManifestLoader::default(),
+            config,
+            warnings,
+        }
+    }
+
+    #[test]
+    fn a_socket_behind_a_link_is_one_cluster() {
+        let folder = tempfile::tempdir().unwrap();
+        let [socket, link] = ["socket", "link"].map(|name| folder.path().join(name));
+        std::fs::write(&socket, "").unwrap();
+        std::os::unix::fs::symlink(&socket, &link).unwrap();
+        let text = format!("[[cluster]]\nname = 'prod'\nhost = 'unix://{}'\n", socket.display());
+        let endpoint = Endpoint { name: "default".to_owned(), host: EngineAddress::Unix(link) };
+        let parts = session(endpoint, &text).into_parts(&CommonArgs::default());
+        let names: Vec<&str> = parts.clusters.iter().map(|one| one.name.as_str()).collect();
+        assert_eq!(names, ["prod"]);
+    }
+
+    #[test]
+    fn a_console_without_a_local_engine_opens_on_a_configured_cluster() {
+        let folder = tempfile::tempdir().unwrap();
+        let socket = folder.path().join("socket");
+        let text = "[[cluster]]\nname = 'prod'\nhost = 'tcp://manager:2375'\n";
+        let names = || {
+            let endpoint = Endpoint { name: "default".to_owned(), host: EngineAddress::Unix(socket.clone()) };
+            let mut clusters = session(endpoint, text).into_parts(&CommonArgs::default()).clusters;
+            drop_absent(&mut clusters);
+            clusters.into_iter().map(|one| one.name).collect::<Vec<_>>()
+        };
+        assert_eq!(names(), ["prod"]);
+        std::fs::write(&socket, "").unwrap();
+        assert_eq!(names(), ["here", "prod"]);
+    }
+
+    #[test]
+    fn a_cluster_that_cannot_be_used_is_told() {
+        let text = "[[cluster]]\nname = 'old'\ncontext = 'deleted-long-ago'\n";
+        let session = session(Endpoint::usual(), text);
+        let parts = session.into_parts(&CommonArgs::default());
+        assert_eq!((parts.clusters.len(), parts.unusable.len()), (1, 1));
+        assert!(parts.unusable[0].0.starts_with("cluster old is left out: "), "{:?}", parts.unusable);
+    }
+}

@@ -1,0 +1,332 @@
+//! The session of a verb: endpoint, journal, registries, folders and the user's configuration.
+
+use std::io::{self, IsTerminal as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::cluster_guard::{guard_of, tables};
+use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach};
+use super::config_files::{config_file, named_settings, settings};
+use crate::cli::Exit;
+use crate::cli::args::{CommonArgs, JournalStoreArg};
+use crate::cli::out::Out;
+use pinnace_core::registry::FactQuery;
+use pinnace_core::registry::Facts;
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector::NameMatchError;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+use pinnace_engine::cluster::Cluster;
+use pinnace_engine::credentials::CredentialStore;
+use pinnace_engine::docker::{DockerError, Endpoint, EndpointInputs};
+use pinnace_engine::execute::StartRefusal;
+use pinnace_engine::journal::LOCAL_JOURNAL;
+use pinnace_engine::observe::hint;
+use pinnace_engine::registry::{DOCKER_CERTS, RegistryTls, RegistryTransport};
+use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
+use pinnace_tui::config::{Config, ConfigWarning, JournalStore, VersionManifestSettings, VersionManifestSource};
+use pinnace_tui::last_lines::cluster_option;
+use pinnace_tui::state::WriteProtection;
+
+/// The failure of a verb.
+#[derive(Debug)]
+pub struct Failure {
+    /// The statement of what failed.
+    pub message: String,
+    /// The hint for the operator; may be empty.
+    pub hint: String,
+    /// The exit code of the process.
+    pub exit: Exit,
+}
+
+impl From<DockerError> for Failure {
+    fn from(fault: DockerError) -> Self {
+        Self { message: fault.why(), hint: fault.hint(), exit: Exit::Unusable }
+    }
+}
+
+impl From<NameMatchError> for Failure {
+    fn from(error: NameMatchError) -> Self {
+        let exit = if matches!(error, NameMatchError::Ambiguous { .. }) { Exit::Choice } else { Exit::Usage };
+        Self { message: error.to_string(), hint: error.hint(), exit }
+    }
+}
+
+impl From<StartRefusal> for Failure {
+    fn from(refusal: StartRefusal) -> Self {
+        let exit = match &refusal {
+            StartRefusal::Nothing => Exit::Done,
+            StartRefusal::CutOff(_) | StartRefusal::Fault(_) | StartRefusal::JournalRefused(_) => Exit::Unusable,
+            _ => Exit::Choice,
+        };
+        Self { message: refusal.to_string(), hint: refusal.hint(), exit }
+    }
+}
+
+/// Creates a failure with the exit code of a usage error.
+pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
+    Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
+}
+
+/// The context of a verb.
+#[derive(Clone)]
+pub struct CliContext {
+    /// The flags of every verb.
+    pub common: CommonArgs,
+    /// The destination of the output.
+    pub out: Out,
+    /// Given swarms by name; empty to find the clusters from flags, environment and configuration.
+    pub given: Vec<(String, TestContext)>,
+    /// The cluster to use, if the command line names several; `None` to choose the one that it names.
+    pub choice: Option<ClusterChoice>,
+}
+
+/// A swarm that the caller provides, with a state folder.
+#[derive(Clone)]
+pub struct TestContext {
+    /// The handle of the cluster.
+    pub cluster: Cluster,
+    /// The folder that is used instead of `$XDG_STATE_HOME/pinnace`.
+    pub state: PathBuf,
+}
+
+impl CliContext {
+    /// Reads the user's configuration, and warns if a mistake in it makes pinnace read-only. Beside given swarms, the user's
+    /// own files are ignored, but not a file that the command line names.
+    ///
+    /// # Errors
+    /// If the file that the command line names does not exist.
+    pub fn settings(&self) -> Result<(Config, Vec<ConfigWarning>), Failure> {
+        let files = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?;
+        // With a choice, this is one of several clusters, and the warning was printed when they were chosen.
+        if let Some(mistake) = files.0.settings.locked_by.as_ref().filter(|_| self.choice.is_none()) {
+            self.out.note(&clean(&format!("warning: read-only because of {mistake}").replace('\n', "; ")));
+        }
+        Ok(files)
+    }
+}
+
+/// Everything that a verb needs.
+pub struct Session {
+    /// The name of the cluster: its Docker context, or its address without one.
+    pub name: String,
+    /// The protection against changes.
+    pub guard: WriteProtection,
+    /// The destination of the output.
+    pub out: Out,
+    /// The handle of the cluster.
+    pub cluster: Cluster,
+    /// The state folder; `None` if there is none.
+    pub state: Option<PathBuf>,
+    /// The source of the version manifest.
+    pub versions: VersionManifestLoader,
+    /// The user's configuration.
+    pub config: Config,
+    /// Warnings about mistakes in the user's configuration files.
+    pub warnings: Vec<ConfigWarning>,
+}
+
+impl Session {
+    /// Returns the options that a printed command needs to reach the same cluster and its journal.
+    pub fn option(&self) -> String {
+        cluster_option(&self.name, self.cluster.journal.is_local())
+    }
+
+    /// Finds the endpoint and reads the user's files. Nothing is sent to the engine yet.
+    ///
+    /// # Errors
+    /// If no endpoint can be determined, its certificates cannot be used, or the command line names several clusters.
+    pub fn open(stage: &CliContext) -> Result<Self, Failure> {
+        if stage.choice.is_none() && stage.common.names_several() {
+            return Err(usage("this command works on one cluster", "repeat it for each cluster, with --context NAME"));
+        }
+        Self::open_first(stage)
+    }
+
+    /// Opens a session like [`Session::open`], on the first of several clusters.
+    ///
+    /// # Errors
+    /// The same as those of [`Session::open`].
+    pub fn open_first(stage: &CliContext) -> Result<Self, Failure> {
+        Self::configured(stage, stage.settings()?)
+    }
+
+    fn configured(stage: &CliContext, files: (Config, Vec<ConfigWarning>)) -> Result<Self, Failure> {
+        let given = || clusters::given(&stage.common, &stage.given).into_iter().next();
+        let choice = match stage.choice.clone().or_else(given) {
+            Some(choice) => choice,
+            None => clusters::one(&stage.common, &files.0)?,
+        };
+        match choice.reach? {
+            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, stage, files),
+            ClusterReach::Given(TestContext { cluster, state }) => {
+                let (config, warnings) = files;
+                let cluster = cluster.with_state(Some(state.clone()));
+                let cluster = if on_disk(&stage.common, &config) { cluster.with_local_journal() } else { cluster };
+                let manifest = &config.settings.manifest;
+                let (cluster, versions) = if matches!(manifest.source, VersionManifestSource::File(_)) {
+                    let versions = versions(manifest, stage.common.config.as_deref(), CacheFolder::default());
+                    (cluster.with_versions(versions.clone()), versions)
+                } else {
+                    (cluster, VersionManifestLoader::default())
+                };
+                let read_only = stage.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
+                let (out, guard) = (stage.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
+                Ok(Self { name: choice.name, guard, out, cluster, state: Some(state), versions, config, warnings })
+            }
+        }
+    }
+
+    /// Opens a session like [`Session::open`], for verbs that need no engine. If that fails, the endpoint is
+    /// the default socket, which may not exist; but an endpoint on the command line must be usable.
+    ///
+    /// # Errors
+    /// The same as those of [`Session::open`], if the command line names an endpoint.
+    pub fn open_anyway(stage: &CliContext) -> Result<Self, Failure> {
+        if stage.common.names_one() || stage.common.names_several() {
+            return Self::open(stage);
+        }
+        let files = stage.settings()?;
+        Self::configured(stage, files.clone()).or_else(|_| {
+            let usual = ClusterEndpoint::from(Endpoint::usual());
+            Self::at(usual.first.name.clone(), &usual, stage, files)
+        })
+    }
+
+    fn at(
+        name: String,
+        endpoint: &ClusterEndpoint,
+        stage: &CliContext,
+        (config, warnings): (Config, Vec<ConfigWarning>),
+    ) -> Result<Self, Failure> {
+        let (common, out) = (&stage.common, stage.out.clone());
+        let read_only = common.read_only || config.settings.read_only;
+        let addresses = endpoint.addresses();
+        let guard = guard_of(&config.settings, &name, &addresses, read_only);
+        let table = tables(&config.settings, &name, &addresses).first().copied();
+        let name = table.map_or(name, |own| own.name.clone());
+        let read_only = guard == WriteProtection::ReadOnly;
+        // Later there is nobody to ask: the console has the terminal. Several clusters would ask at the same time.
+        if stage.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
+            endpoint.first.host.log_in_at_terminal()?;
+        }
+        let docker = endpoint.connect(read_only)?;
+        docker.expect_swarm(table.and_then(|own| own.swarm.as_deref()).unwrap_or_default());
+        let credentials = operator_credentials();
+        let state = state_folder();
+        let keep = CacheFolder { folder: state.clone(), read_only };
+        let versions = versions(&config.settings.manifest, config_file(common).as_deref(), keep);
+        let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
+        let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
+        Ok(Self { name, guard, out, cluster, state, versions, config, warnings })
+    }
+
+    /// Reads the whole swarm once.
+    ///
+    /// # Errors
+    /// If it does not answer, or not as a manager that can; the hint then names the managers that the engine knows.
+    pub async fn world(&self) -> Result<World, Failure> {
+        match Box::pin(self.cluster.world()).await {
+            Ok(world) => Ok(world),
+            Err(fault) => Err(Failure { hint: Box::pin(hint(&self.cluster.docker, &fault)).await, ..fault.into() }),
+        }
+    }
+
+    /// Returns the initial facts about images: the contracts and base images of the configuration.
+    pub fn facts(&self) -> Facts {
+        Facts::default().with_contracts(&self.config.contracts).with_bases(&self.config.settings.bases)
+    }
+
+    /// Prints a warning if the journal is on this machine only.
+    pub fn warn_of_the_journal(&self) {
+        if self.cluster.journal.is_local() {
+            self.out.note(&format!("warning: {LOCAL_JOURNAL}"));
+        }
+    }
+
+    /// Reads the journal if it could not be read with the rest of the swarm.
+    ///
+    /// # Errors
+    /// If it still cannot be read: changes and pins are then not known, which is not the same as none.
+    pub async fn need_journal(&self, world: &mut World) -> Result<(), Failure> {
+        if !world.knows_journal() {
+            self.cluster.learn(&[FactQuery::Journal].into(), world, &mut Facts::default()).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the group's pin document in force; empty if there is none.
+    ///
+    /// # Errors
+    /// If the record cannot be read.
+    pub async fn pins_in_force(&self, world: &mut World, group: &GroupKey) -> Result<String, Failure> {
+        self.need_journal(world).await?;
+        let want = world.history(group).pins().err().map(|change| FactQuery::Record(change.to_owned()));
+        if let Some(want) = want {
+            self.cluster.learn(&[want].into(), world, &mut Facts::default()).await?;
+        }
+        Ok(world.history(group).pins().ok().flatten().unwrap_or_default().to_owned())
+    }
+}
+
+/// Reads the operator's credentials for registries from Docker's configuration folder.
+pub fn operator_credentials() -> CredentialStore {
+    EndpointInputs::from_env(None, None).config_dir.as_deref().map(CredentialStore::read).unwrap_or_default()
+}
+
+/// Returns whether the journal is on this machine and not in the swarm.
+fn on_disk(common: &CommonArgs, config: &Config) -> bool {
+    common.journal.map_or(config.settings.journal == JournalStore::Disk, |kept| kept == JournalStoreArg::Disk)
+}
+
+/// Returns the state folder for drafts and the local journal: `$XDG_STATE_HOME/pinnace`.
+pub fn state_folder() -> Option<PathBuf> {
+    let folders = directories::ProjectDirs::from("", "", "pinnace")?;
+    Some(folders.state_dir().unwrap_or_else(|| folders.data_local_dir()).to_owned())
+}
+
+/// Returns the source of the version manifest; a relative path is resolved from the folder of the configuration file.
+pub fn versions(manifest: &VersionManifestSettings, config: Option<&Path>, keep: CacheFolder) -> VersionManifestLoader {
+    let host = &manifest.image_repository_host;
+    match &manifest.source {
+        VersionManifestSource::BuiltIn => VersionManifestLoader::built_in(host),
+        VersionManifestSource::File(file) => {
+            let folder = config.and_then(Path::parent).unwrap_or(Path::new(""));
+            VersionManifestLoader::file(folder.join(file), host)
+        }
+        VersionManifestSource::Url(url) => {
+            let trust = RegistryTls::new(Some(PathBuf::from(DOCKER_CERTS)));
+            VersionManifestLoader::url(url, host, keep, RegistryTransport::Net(Arc::new(trust)))
+        }
+    }
+}
+
+/// Returns the current offset of the local time zone, in seconds east of UTC.
+pub fn offset() -> i32 {
+    jiff::tz::TimeZone::system().to_offset(jiff::Timestamp::now()).seconds()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_relative_manifest_is_found_from_the_configuration_file() {
+        let home = tempfile::tempdir().unwrap();
+        std::fs::create_dir(home.path().join("v")).unwrap();
+        let text = r#"{"schema_version":1,"images":{"postgres":[{"postgres_version":"17.9","spock_version":"5","image":"pg:1"}]}}"#;
+        std::fs::write(home.path().join("v/m.json"), text).unwrap();
+        let config = home.path().join("config.toml");
+        let manifest = |source| VersionManifestSettings { source, image_repository_host: "reg.example/x".to_owned() };
+        let image = async |source| {
+            let found = versions(&manifest(source), Some(&config), CacheFolder::default()).get().await;
+            found.map(|found| found.postgres("17.9", "5").unwrap().image.clone())
+        };
+        let file = VersionManifestSource::File("v/m.json".to_owned());
+        assert_eq!(image(file).await.as_deref(), Ok("reg.example/x/pg:1"));
+        let built_in = image(VersionManifestSource::BuiltIn).await.unwrap();
+        assert_eq!(built_in, "reg.example/x/pgedge-postgres:17.9-spock5.0.6-standard-2");
+        let none = image(VersionManifestSource::File("/nowhere/m.json".to_owned())).await.unwrap_err();
+        assert!(none.starts_with("/nowhere/m.json: cannot be read: "), "{none}");
+    }
+}

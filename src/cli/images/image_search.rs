@@ -1,0 +1,251 @@
+//! `pinnace where`: shows where an image, a base image or a package runs, in all clusters.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+
+use crate::cli::Exit;
+use crate::cli::args::SearchArgs;
+use crate::cli::change::apply::counted;
+use crate::cli::connect::clusters::ClusterChoice;
+use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::out::{Out, short};
+use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
+use pinnace_core::image::RefError;
+use pinnace_core::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
+use pinnace_core::journal::short_id;
+use pinnace_core::sanitize::clean;
+use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
+use pinnace_core::world::Observation;
+
+/// The most rounds of queries; each answers all queries of the round before.
+const ROUNDS: usize = 12;
+/// The most services that a line names.
+const NAMED: usize = 5;
+
+/// The result for one cluster.
+struct ClusterSearch {
+    name: String,
+    found: Result<SearchResult, Failure>,
+    /// The id of the swarm; empty if it is not known.
+    swarm: String,
+    /// The reason why earlier images and authors are not completely known.
+    gap: Option<String>,
+}
+
+impl ClusterSearch {
+    /// Returns whether this is the swarm of another result: two contexts can name managers of one swarm, whose services must not
+    /// count twice. A copy of a swarm has the id of its original too, but not for long the same tasks.
+    fn repeats(&self, known: &Self) -> bool {
+        let found = |one: &Self| one.found.as_ref().ok().cloned();
+        !self.swarm.is_empty() && self.swarm == known.swarm && found(self) == found(known)
+    }
+}
+
+/// Prints where the image runs; exit code 4 if a cluster does not answer.
+pub async fn run(stage: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
+    let subject = subject(asked)?;
+    let subject = &subject;
+    let ask = |(at, choice)| async move { (at, search_cluster(stage, choice, subject).await) };
+    let running: FuturesUnordered<_> = choose(stage)?.into_iter().enumerate().map(ask).collect();
+    let mut all: Vec<(usize, Option<ClusterSearch>)> = running.collect().await;
+    all.sort_by_key(|(at, _)| *at);
+    let mut all: Vec<ClusterSearch> = all.into_iter().filter_map(|(_, one)| one).collect();
+    if stage.common.context.is_empty() {
+        all = all.into_iter().fold(Vec::new(), |mut kept: Vec<ClusterSearch>, one| {
+            if !kept.iter().any(|known| one.repeats(known)) {
+                kept.push(one);
+            }
+            kept
+        });
+    }
+    if asked.json {
+        stage.out.json(&WhereOutput { subject: subject.to_string(), clusters: all.iter().map(to_wire).collect() });
+    } else {
+        text(&stage.out, subject, &all);
+    }
+    let exit = |one: &ClusterSearch| one.found.as_ref().map_or_else(|failure| failure.exit, |_| Exit::Done);
+    Ok(exit_of(all.iter().map(exit)))
+}
+
+fn subject(asked: &SearchArgs) -> Result<SearchSubject, Failure> {
+    let wrong = |text: &str, error: RefError| {
+        let message = format!("`{text}` is not an image reference, see character {}: {error}", error.at + 1);
+        usage(message, "write `[registry[:port]/]repository[:tag]`, or a whole digest, `sha256:…`")
+    };
+    match (&asked.image, &asked.base, &asked.package) {
+        (Some(image), ..) => SearchSubject::image(image).map_err(|error| wrong(image, error)),
+        (_, Some(base), _) => SearchSubject::base(base).map_err(|error| wrong(base, error)),
+        (.., Some(package)) => Ok(SearchSubject::package(package)),
+        _ => Err(usage("nothing to search for", "name a digest or an image")),
+    }
+}
+
+/// Searches one cluster; `None` for a Docker context that nobody named, and whose engine is in no swarm.
+async fn search_cluster(stage: &CliContext, choice: ClusterChoice, subject: &SearchSubject) -> Option<ClusterSearch> {
+    let (name, is_unnamed) = (choice.name.clone(), choice.is_unnamed);
+    let own = CliContext { choice: Some(choice), ..stage.clone() };
+    let (mut gap, mut swarm) = (None, String::new());
+    let found = search_swarm(&own, subject, &mut gap, &mut swarm).await;
+    if is_unnamed && found.is_err() && is_outside_swarms(&own).await {
+        return None;
+    }
+    Some(ClusterSearch { name, found, swarm, gap })
+}
+
+async fn search_swarm(
+    stage: &CliContext,
+    subject: &SearchSubject,
+    gap: &mut Option<String>,
+    swarm: &mut String,
+) -> Result<SearchResult, Failure> {
+    let session = Session::open(stage)?;
+    let (cluster, mut facts) = (&session.cluster, session.facts());
+    let mut world = cluster.world().await?;
+    swarm.clone_from(&world.engine.swarm);
+    let clock = cluster.docker.clock();
+    match cluster.logged_events(&world.engine.swarm).await {
+        Ok(events) => drop(world.apply(Observation::Events(events), clock.now())),
+        Err(error) => *gap = Some(error.to_string()),
+    }
+    let mut result = search(subject, &world, &facts, clock.now());
+    for _ in 0..ROUNDS {
+        if gap.is_some() {
+            result.wants.retain(|want| !want.is_for_cluster());
+        }
+        if result.wants.is_empty() {
+            break;
+        }
+        // The image that a service has now is known without its history.
+        if let Err(fault) = cluster.learn(&result.wants, &mut world, &mut facts).await {
+            *gap = Some(fault.why());
+        }
+        result = search(subject, &world, &facts, clock.now());
+    }
+    Ok(result)
+}
+
+fn to_wire(one: &ClusterSearch) -> SearchedCluster {
+    let result = one.found.as_ref();
+    let error = result.err().map(|failure| failure.message.clone());
+    SearchedCluster {
+        cluster: one.name.clone(),
+        found: result.map(|result| result.found.iter().map(Into::into).collect()).unwrap_or_default(),
+        undecided: result.map(|result| result.undecided.iter().map(Into::into).collect()).unwrap_or_default(),
+        gap: one.gap.clone(),
+        error,
+        hint: result.err().map(|failure| failure.hint.clone()).filter(|hint| !hint.is_empty()),
+    }
+}
+
+fn text(out: &Out, subject: &SearchSubject, all: &[ClusterSearch]) {
+    let mut rows = vec![["CLUSTER", "GROUP", "SERVICE", "STATE", "SINCE", "NODES", "BY"].map(str::to_owned).to_vec()];
+    for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
+        for one in &result.found {
+            rows.push(row(cluster, one));
+            rows.push(vec![String::new(), format!("  ↳ {}", details(one))]);
+        }
+    }
+    if rows.len() > 1 {
+        out.table(&rows);
+        out.line("");
+    }
+    undecided(out, all);
+    for one in all {
+        let name = clean(&one.name);
+        if let Err(failure) = &one.found {
+            out.line(&format!("cluster {name}: {}", clean(&failure.message)));
+            if !failure.hint.is_empty() {
+                out.line(&format!("  hint: {}", clean(&failure.hint)));
+            }
+        } else if let Some(gap) = &one.gap {
+            out.line(&format!(
+                "cluster {name}: earlier images and their authors are not completely known: {}",
+                clean(gap)
+            ));
+        }
+    }
+    let answered = || all.iter().filter_map(|one| one.found.as_ref().ok());
+    let similar: BTreeSet<&str> = answered().flat_map(|one| &one.similar).map(String::as_str).collect();
+    if answered().any(|one| !one.found.is_empty()) || similar.is_empty() {
+        return out.line(&clean(&summary(subject, all)));
+    }
+    // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
+    let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
+    out.line(&clean(&format!("{subject}: no service has a repository of exactly this name, but {names} is in use")));
+    out.line("hint: name the whole repository");
+}
+
+/// Sums the search up: in how many clusters the image runs, and where that is not known.
+fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
+    let has = |result: &SearchResult, state| result.found.iter().any(|one| one.state == state);
+    let answered: Vec<&SearchResult> = all.iter().filter_map(|one| one.found.as_ref().ok()).collect();
+    let (with, without): (Vec<&SearchResult>, _) =
+        answered.iter().partition(|result| has(result, ImageUseState::Running));
+    let mut parts = vec![format!("{subject}: runs in {} of {}", with.len(), counted(all.len(), "cluster"))];
+    let idle = without.iter().filter(|result| has(result, ImageUseState::NotRunning)).count();
+    if idle > 0 {
+        parts.push(format!("set in {} more, where no task runs it", counted(idle, "cluster")));
+    }
+    let open = answered.iter().flat_map(|result| &result.undecided).filter(|one| !one.is_earlier).count();
+    if open > 0 {
+        parts.push(format!("not known for {}", counted(open, "service")));
+    }
+    let holes: Vec<&str> = all.iter().filter(|one| one.found.is_err()).map(|one| one.name.as_str()).collect();
+    if !holes.is_empty() {
+        parts.push(format!("no answer from {}", holes.join(", ")));
+    }
+    parts.join("; ")
+}
+
+fn row(cluster: &str, one: &ImageUse) -> Vec<String> {
+    let least = if one.is_least { "or earlier" } else { "" };
+    let when = |at: pinnace_core::time::Time| format!("{} {} {least}", at.date(offset()), &at.clock(offset())[..5]);
+    let since = one.since.map(when).unwrap_or_default();
+    let since = if one.state == ImageUseState::Earlier { format!("until {since}") } else { since };
+    let by = if one.by.is_empty() { "not known" } else { &one.by };
+    let by = match &one.change {
+        _ if one.state == ImageUseState::Earlier => String::new(),
+        Some(change) => format!("{by}, change {}", short_id(change)),
+        None => by.to_owned(),
+    };
+    let nodes = one.nodes.join(",");
+    vec![
+        cluster.to_owned(),
+        one.group.to_string(),
+        one.service.clone(),
+        one.state.label().to_owned(),
+        since.trim().to_owned(),
+        nodes,
+        by,
+    ]
+}
+
+/// Describes the image of a row: its reference, why it matches, and whether its tag has a newer build.
+fn details(one: &ImageUse) -> String {
+    let newer = match &one.newer {
+        NewerBuild::Exists => "its tag has a newer build".to_owned(),
+        NewerBuild::None => String::new(),
+        NewerBuild::Unknown(reason) => format!("newer build not known: {reason}"),
+    };
+    let parts = [short(&one.image), one.detail.clone(), newer];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("; ")
+}
+
+/// Prints the services whose image could not be compared, by reason.
+fn undecided(out: &Out, all: &[ClusterSearch]) {
+    let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
+    for (cluster, result) in all.iter().filter_map(|one| Some((&one.name, one.found.as_ref().ok()?))) {
+        for one in &result.undecided {
+            let service = if all.len() > 1 { format!("{cluster}/{}", one.service) } else { one.service.clone() };
+            reasons.entry((one.is_earlier, &one.reason)).or_default().insert(service);
+        }
+    }
+    for ((is_earlier, reason), services) in reasons {
+        let which = if is_earlier { "earlier images of " } else { "" };
+        let named = services.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
+        let more = services.len().saturating_sub(NAMED);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        out.line(&clean(&format!("not known for {which}{named}{more}: {reason}")));
+    }
+}

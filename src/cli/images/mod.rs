@@ -1,0 +1,5 @@
+//! The verbs about images: `inspect` and `where`.
+
+pub(super) mod image_search;
+pub(super) mod inspect;
+pub(super) mod repository_tags;

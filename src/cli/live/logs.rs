@@ -1,0 +1,219 @@
+//! `pinnace logs`: the lines of all tasks of a target, merged in time.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::sync::mpsc::{self, UnboundedReceiver};
+
+use crate::cli::Exit;
+use crate::cli::args::LogsArgs;
+use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::out::Out;
+use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
+use pinnace_core::plan::{Scope, plural};
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector::{self, NameMatchError};
+use pinnace_core::size::size;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::wire::v1::LogLineOutput;
+use pinnace_core::world::World;
+use pinnace_engine::clock::Clock;
+use pinnace_engine::logs::{LogRequest, read_logs};
+
+/// How often lines that waited for earlier ones are printed.
+const TICK: Duration = Duration::from_millis(200);
+
+/// Prints the lines of the target, and what is missing to the error stream.
+pub async fn run(stage: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let world = session.world().await?;
+    let clock = session.cluster.docker.clock();
+    let (group, scope, slot) = target(&world, &args.target)?;
+    let since = args.since.as_ref().map(|text| parse_since(text, clock.now(), offset())).transpose();
+    let since = since.map_err(|why| usage(why, "for example `--since 5m`"))?;
+    let services: Vec<_> = world.members(&group).filter(|service| scope.holds(service)).collect();
+    for service in &services {
+        if let Some(driver) = &service.unreadable_log {
+            let text = format!("(the engine cannot read the log driver `{driver}`)");
+            session.out.note(&clean(&format!("warning: lines missing from {} {text}", service.name)));
+        }
+    }
+    let services = services.into_iter().map(|service| service.id.clone()).collect();
+    let request = LogRequest { services, since, follow: args.follow };
+    let (sender, news) = mpsc::unbounded_channel();
+    let docker = session.cluster.docker.clone();
+    let reader = async move {
+        let sender = sender;
+        let report = |news| {
+            let _ = sender.send(news);
+        };
+        read_logs(&docker, &request, report).await
+    };
+    let wanted = args.grep.as_ref().map(|text| text.to_lowercase()).unwrap_or_default();
+    let mut printer = LogPrinter {
+        out: &session.out,
+        clock,
+        wanted,
+        slot,
+        json: args.json,
+        read: 0,
+        printed: 0,
+        has_warned_of_cut: false,
+    };
+    {
+        let mut print = std::pin::pin!(printer.print_all(news));
+        let read = tokio::select! {
+            read = reader => read,
+            // The output was closed.
+            () = &mut print => return Ok(Exit::Done),
+        };
+        // The reader has dropped its end, so that the printer ends with the last line.
+        print.await;
+        read?;
+    }
+    printer.say_if_empty();
+    Ok(Exit::Done)
+}
+
+/// Resolves a target like that of other verbs, or `SERVICE.SLOT`.
+fn target(world: &World, name: &str) -> Result<(GroupKey, Scope, Option<u64>), NameMatchError> {
+    let whole = selector::target(world, name);
+    if whole.is_err()
+        && let Some((service, slot)) = name.rsplit_once('.')
+        && let Ok(slot) = slot.parse()
+        && let Ok((group, scope)) = selector::target(world, service)
+    {
+        return Ok((group, scope, Some(slot)));
+    }
+    whole.map(|(group, scope)| (group, scope, None))
+}
+
+struct LogPrinter<'a> {
+    out: &'a Out,
+    clock: Clock,
+    /// The text that a line must have, in lower case.
+    wanted: String,
+    /// The only slot to print.
+    slot: Option<u64>,
+    json: bool,
+    read: usize,
+    printed: usize,
+    has_warned_of_cut: bool,
+}
+
+impl LogPrinter<'_> {
+    /// Prints lines until the reader ends, or the output is closed: those that existed in the order of their times, new
+    /// ones after a short wait for those of other tasks.
+    async fn print_all(&mut self, mut news: UnboundedReceiver<LogNews>) {
+        let (mut past, mut is_complete) = (Vec::new(), false);
+        let (mut waiting, mut tasks) = (ReorderBuffer::default(), BTreeSet::new());
+        let mut ticks = tokio::time::interval(TICK);
+        let mut gaps = Vec::new();
+        loop {
+            tokio::select! {
+                next = news.recv() => match next {
+                    None => break,
+                    Some(LogNews::Lines { lines, .. }) if !is_complete => past.extend(lines),
+                    Some(LogNews::Lines { lines, .. }) => {
+                        tasks.extend(lines.iter().map(|line| line.task.id.clone()));
+                        for line in lines {
+                            waiting.push(line.at, line, self.clock.now());
+                        }
+                    }
+                    Some(LogNews::Complete) => {
+                        is_complete = true;
+                        sort(&mut past);
+                        if !self.print(std::mem::take(&mut past).into_iter().map(|line| (line, false))) {
+                            return;
+                        }
+                    }
+                    Some(LogNews::Gaps(missing)) => {
+                        for gap in missing.iter().filter(|gap| !gaps.contains(*gap)) {
+                            self.out.note(&clean(&format!("warning: lines missing from {} ({})", gap.source, gap.reason)));
+                        }
+                        gaps = missing;
+                    }
+                },
+                _ = ticks.tick() => {}
+            }
+            // A single task has nobody to wait for, and lines of several clusters wait for each other later.
+            let due = if tasks.len() < 2 || self.is_merged() {
+                waiting.release_all()
+            } else {
+                waiting.release(self.clock.now())
+            };
+            if !self.print(due.into_iter()) {
+                return;
+            }
+        }
+        sort(&mut past);
+        let _ = self.print(past.into_iter().map(|line| (line, false)).chain(waiting.release_all()));
+    }
+
+    /// Prints lines, each with whether it is late; returns false if the output is closed.
+    fn print(&mut self, lines: impl Iterator<Item = (LogEntry, bool)>) -> bool {
+        let offset = offset();
+        for (line, is_late) in lines {
+            let is_late = is_late && !self.is_merged();
+            if self.slot.is_some_and(|slot| line.task.slot != Some(slot)) {
+                continue;
+            }
+            self.read += 1;
+            if !self.wanted.is_empty() && find(line.text.as_str(), &self.wanted, 0).is_none() {
+                if line.text.is_cut() && !std::mem::replace(&mut self.has_warned_of_cut, true) {
+                    let most = size(LONGEST_LINE as u64);
+                    self.out.note(&format!(
+                        "warning: some lines are longer than {most}; only their first {most} was searched"
+                    ));
+                }
+                continue;
+            }
+            self.printed += 1;
+            let is_open = if self.json {
+                self.out.json_line(line.at, &output(&line, is_late))
+            } else {
+                self.out.stream_line(line.at, &(if is_late { "~ " } else { "" }.to_owned() + &line.describe(offset)))
+            };
+            if !is_open {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn is_merged(&self) -> bool {
+        matches!(self.out, Out::Merged(_))
+    }
+
+    fn say_if_empty(&self) {
+        match (self.printed, self.read) {
+            (0, 0) => self.out.note("no lines"),
+            (0, read) => self.out.note(&format!("none of {read} {} matches", plural(read, "line"))),
+            _ => {}
+        }
+    }
+}
+
+/// Sorts lines by time; one without a time stays behind the line before it.
+fn sort(lines: &mut [LogEntry]) {
+    let mut before = None;
+    for line in lines.iter_mut() {
+        line.at = line.at.or(before);
+        before = line.at;
+    }
+    lines.sort_by_key(|line| line.at);
+}
+
+fn output(line: &LogEntry, late: bool) -> LogLineOutput {
+    let text = |text: &str| Some(clean(text)).filter(|text| !text.is_empty());
+    LogLineOutput {
+        at: line.at,
+        service: clean(&line.task.service),
+        slot: line.task.slot,
+        node: text(&line.task.node),
+        task: text(&line.task.id),
+        stream: if line.origin == LogOrigin::Err { "stderr" } else { "stdout" }.to_owned(),
+        text: line.text.as_str().to_owned(),
+        late,
+    }
+}

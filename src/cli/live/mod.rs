@@ -1,0 +1,7 @@
+//! The verbs that show what runs now.
+
+pub(super) mod logs;
+pub(super) mod node_conditions;
+pub(super) mod show_pins;
+pub(super) mod status;
+pub(super) mod why;

@@ -1,0 +1,162 @@
+//! `pinnace status`: shows what runs and what is wrong.
+
+use std::time::Duration;
+
+use super::node_conditions;
+use crate::cli::Exit;
+use crate::cli::connect::session::{CliContext, Failure, Session, offset};
+use crate::cli::out::{self, Out};
+use pinnace_core::history::NodeCondition;
+use pinnace_core::image::digest_of;
+use pinnace_core::journal::{GroupHistory, short_id};
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector;
+use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::swarm::{Health, HealthState};
+use pinnace_core::swarm::{Node, Service};
+use pinnace_core::wire::v1::{
+    StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusService,
+};
+use pinnace_core::world::World;
+
+/// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
+pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let stuck = Duration::from_secs(session.config.settings.stuck_seconds.into());
+    let mut world = session.world().await?.with_stuck_time(stuck);
+    let only = group.map(|name| selector::group(&world, name)).transpose()?;
+    let mut status = status(&session.name, &world, only.as_ref());
+    let conditions = add_conditions(&session, &mut world, &mut status).await;
+    if json {
+        session.out.json(&status);
+    } else {
+        text(&session.out, &status, &conditions);
+        unfinished(&session, &world, only.as_ref());
+    }
+    let trouble =
+        world.services.values().filter(|service| only.as_ref().is_none_or(|only| GroupKey::of(service) == *only));
+    let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());
+    let is_blocked = world.degradation().is_some_and(|limit| limit.blocks_changes());
+    Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
+}
+
+/// Prints which changes are unfinished.
+fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
+    let cluster = session.option();
+    for entry in world.histories().filter_map(GroupHistory::unfinished) {
+        let (id, labels) = (short_id(&entry.slot.change), &entry.slot.labels);
+        if only.is_none_or(|only| labels.group == only.to_string()) {
+            let text =
+                format!("change {id} of {} is {}: see `pinnace resume {id}{cluster}`", labels.group, entry.outcome());
+            session.out.note(&clean(&text));
+        }
+    }
+}
+
+fn nodes_by_name(world: &World) -> Vec<&Node> {
+    let mut nodes: Vec<&Node> = world.nodes.values().collect();
+    nodes.sort_by_key(|node| (&node.hostname, &node.id));
+    nodes
+}
+
+/// Adds the conditions of the nodes to a status document; returns them as lines for people.
+async fn add_conditions(session: &Session, world: &mut World, status: &mut StatusOutput) -> Vec<String> {
+    let found = node_conditions::read(session, world).await;
+    let now = session.cluster.docker.clock().now();
+    let mut lines = Vec::new();
+    for (node, row) in nodes_by_name(world).into_iter().zip(&mut status.nodes) {
+        let conditions = found.get(&node.id).map(Vec::as_slice).unwrap_or_default();
+        row.conditions = conditions.iter().map(StatusCondition::from).collect();
+        let line = |condition: &NodeCondition| clean(&format!("{}: {}", node.hostname, condition.describe(now)));
+        lines.extend(conditions.iter().map(line));
+    }
+    lines
+}
+
+/// Creates the status document of a cluster; `only` limits the services to one group.
+pub fn status(cluster: &str, world: &World, only: Option<&GroupKey>) -> StatusOutput {
+    let node = |node: &Node| StatusNode {
+        hostname: node.hostname.clone(),
+        role: node.role.to_string(),
+        state: node.state.to_string(),
+        availability: node.availability.to_string(),
+        conditions: Vec::new(),
+    };
+    let shown = world.services.values().filter(|service| only.is_none_or(|only| GroupKey::of(service) == *only));
+    let mut services: Vec<(HealthState, StatusService)> = shown
+        .filter_map(|service| Some((service, world.health(&service.id)?)))
+        .map(|(service, health)| (health.state, row(service, health)))
+        .collect();
+    services.sort_by(|(a_state, a), (b_state, b)| {
+        (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
+    });
+    StatusOutput {
+        cluster: cluster.to_owned(),
+        nodes: nodes_by_name(world).into_iter().map(node).collect(),
+        services: services.into_iter().map(|(_, row)| row).collect(),
+        unreadable: world.unreadable().collect(),
+        degraded: world.degradation().map(|limit| StatusDegradation {
+            state: limit.label().to_owned(),
+            text: limit.describe(offset()),
+            hint: limit.hint(),
+        }),
+    }
+}
+
+fn row(service: &Service, health: &Health) -> StatusService {
+    let error = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
+    StatusService {
+        name: service.name.clone(),
+        group: GroupKey::of(service).to_string(),
+        member: member_of(service),
+        image: service.image().to_owned(),
+        digest: digest_of(service.image()),
+        running: health.running,
+        desired: health.desired,
+        state: health.state.label().to_owned(),
+        // A rollout that is not stuck yet may already have the engine's reason why it will be.
+        error: error.filter(|_| health.state.is_trouble() || health.error.is_some()),
+        crashes: health.crashes.as_ref().map(|crashes| StatusCrashes {
+            count: crashes.count,
+            seconds: crashes.within.as_secs(),
+            every_seconds: crashes.every.map(|every| every.as_secs()),
+            exits: crashes.exits.iter().copied().collect(),
+            last_hour: crashes.last_hour.count,
+            is_complete: crashes.last_hour.is_complete,
+            memory_limit: crashes.memory_limit,
+            text: crashes.describe_all(),
+        }),
+    }
+}
+
+fn text(out: &Out, status: &StatusOutput, conditions: &[String]) {
+    let mut rows = vec![["NODE", "ROLE", "STATE", "AVAILABILITY"].map(str::to_owned).to_vec()];
+    for node in &status.nodes {
+        rows.push(vec![node.hostname.clone(), node.role.clone(), node.state.clone(), node.availability.clone()]);
+    }
+    out.table(&rows);
+    for condition in conditions {
+        out.line(condition);
+    }
+    out.line("");
+    let mut rows = vec![["STATE", "SERVICE", "TASKS", "IMAGE"].map(str::to_owned).to_vec()];
+    for service in &status.services {
+        rows.push(vec![
+            service.state.clone(),
+            service.name.clone(),
+            format!("{}/{}", service.running, service.desired),
+            out::short(&service.image),
+        ]);
+        if let Some(error) = &service.error {
+            rows.push(vec![String::new(), format!("  ↳ {error}")]);
+        }
+        if let Some(crashes) = &service.crashes {
+            rows.push(vec![String::new(), format!("  ↳ {}", crashes.text)]);
+        }
+    }
+    out.table(&rows);
+    status.unreadable.iter().for_each(|missing| out.line(missing));
+    if let Some(limit) = &status.degraded {
+        out.note(&clean(&format!("warning: {}; hint: {}", limit.text, limit.hint)));
+    }
+}

@@ -1,0 +1,146 @@
+//! `pinnace events`: what happened in the cluster, in the order of time.
+
+use std::collections::BTreeSet;
+
+use super::history::read_timeline;
+use crate::cli::Exit;
+use crate::cli::args::{CommonArgs, EventsArgs};
+use crate::cli::connect::cluster_guard::{GuardQuestions, guard_of_swarm, obstacle};
+use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::out::Out;
+use crate::console::record_while;
+use pinnace_core::history::{TimelineEntry, incident_timeline, since};
+use pinnace_core::logs::parse_since;
+use pinnace_core::plan::Scope;
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::time::Time;
+use pinnace_core::wire::v1::TimelineEvent;
+use pinnace_core::world::{ConnectionState, Observation, World};
+use pinnace_engine::private_files::check_room;
+use pinnace_tui::state::WriteProtection;
+
+/// Prints the events, the newest last; with `--follow` until the process is told to end.
+pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let now = session.cluster.docker.clock().now();
+    let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
+    let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
+    let mut world = read(&session).await?;
+    let only = args.target.as_deref().map(|name| selector::target(&world, name)).transpose()?;
+    if args.follow {
+        // The time that nobody watched ends here, and not with each look at it.
+        let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
+        world.apply(Observation::Unwatched(unwatched), now);
+    }
+    let mut printer = TimelinePrinter {
+        out: session.out.clone(),
+        json: args.json,
+        only,
+        since,
+        printed: BTreeSet::new(),
+        is_open: true,
+    };
+    printer.print(&world, |_| true);
+    if args.follow && printer.is_open {
+        return follow(guarded(session).await, &stage.common, printer, |printer| printer.is_open).await;
+    }
+    if printer.printed.is_empty() && !args.json {
+        session.out.line("nothing happened that this machine or the journal knows of");
+    }
+    Ok(Exit::Done)
+}
+
+/// Watches without a console, and prints what happens from now on; ends when the process is told to.
+pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let session = guarded(Session::open(stage)?).await;
+    if session.guard == WriteProtection::ReadOnly {
+        return Ok(obstacle(&session, None, GuardQuestions::None).await.unwrap_or(Exit::Choice));
+    }
+    let since = Some(session.cluster.docker.clock().now());
+    let printer =
+        TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new(), is_open: true };
+    // The recording is still of use when the reader of the output has gone.
+    follow(session, &stage.common, printer, |printer| !printer.out.has_failed()).await
+}
+
+/// Gives a session the protection that its swarm has under other addresses: these are not watched here.
+async fn guarded(session: Session) -> Session {
+    Session { guard: guard_of_swarm(&session).await.0, ..session }
+}
+
+/// Records what happens, and prints each new entry of the timeline, for as long as `goes_on`.
+async fn follow(
+    session: Session,
+    common: &CommonArgs,
+    mut printer: TimelinePrinter,
+    goes_on: fn(&TimelinePrinter) -> bool,
+) -> Result<Exit, Failure> {
+    if let Some(folder) = session.state.as_deref().filter(|_| session.guard != WriteProtection::ReadOnly)
+        && let Err(cause) = check_room(folder)
+    {
+        let folder = folder.display();
+        printer.out.note(&clean(&format!("warning: nothing is recorded, {folder} cannot be written: {cause}")));
+    }
+    let mut link = ConnectionState::Connecting;
+    let look = |world: &World| {
+        if link != world.link {
+            link.clone_from(&world.link);
+            if let ConnectionState::Lost { why, hint } = &link {
+                printer.out.note(&clean(&format!("warning: no connection: {why}; hint: {hint}")));
+            }
+        }
+        // A change without its record would be printed again, in other words, once that is read.
+        printer.print(world, |entry| entry.change().is_none_or(|change| change.record.is_some()));
+        goes_on(&printer)
+    };
+    record_while(session.into_parts(common), look).await.map(|()| Exit::Done).map_err(|error| Failure {
+        message: format!("cannot receive signals: {error}"),
+        hint: String::new(),
+        exit: Exit::Usage,
+    })
+}
+
+/// Reads the swarm, its journal, and what this machine saw earlier.
+async fn read(session: &Session) -> Result<World, Failure> {
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    read_timeline(session, &mut world, None).await?;
+    Ok(world)
+}
+
+/// The printer of a timeline: each entry once.
+struct TimelinePrinter {
+    out: Out,
+    json: bool,
+    /// The group, member or service to print; `None` for all.
+    only: Option<(GroupKey, Scope)>,
+    since: Option<Time>,
+    printed: BTreeSet<String>,
+    /// False once a line could not be printed.
+    is_open: bool,
+}
+
+impl TimelinePrinter {
+    /// Prints the wanted entries that were not printed yet, the newest last.
+    fn print(&mut self, world: &World, is_wanted: impl Fn(&TimelineEntry<'_>) -> bool) {
+        let scope = self.only.as_ref().map(|(group, scope)| (group, scope));
+        let offset = offset();
+        let entries = since(world, incident_timeline(world, scope), self.since);
+        for entry in entries.iter().rev().filter(|entry| is_wanted(entry)) {
+            let event = TimelineEvent::from(entry);
+            let when = event.at.map(|at| format!("{} {}", at.date(offset), at.clock(offset))).unwrap_or_default();
+            let by = if event.by.is_empty() { String::new() } else { format!("  by {}", event.by) };
+            let subject = if event.subject.is_empty() { String::new() } else { format!("{}  ", event.subject) };
+            let line =
+                format!("{when:<19}  {:<12}  {subject}{}{by}", entry.outcome(), entry.describe_beside_group(offset));
+            let line = clean(&line);
+            if !self.printed.insert(line.clone()) {
+                continue;
+            }
+            self.is_open &=
+                if self.json { self.out.json_line(event.at, &event) } else { self.out.stream_line(event.at, &line) };
+        }
+    }
+}

@@ -1,0 +1,208 @@
+//! `pinnace history`: all changes, newest first; every manager shows the same journal.
+
+use super::{local_history, record, rollback_candidates};
+use crate::cli::Exit;
+use crate::cli::connect::session::{CliContext, Failure, Session, offset};
+use crate::cli::out::{self, Out};
+use pinnace_core::history::{TimelineEntry, external_events, timeline};
+use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, UnitState};
+use pinnace_core::plan::{Scope, Unit};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::registry::Facts;
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector;
+use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::time::Time;
+use pinnace_core::wire::v1::{
+    ExternalDeployEntry, HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit,
+};
+use pinnace_core::world::{Observation, World};
+
+/// Prints the history of a group, of a service, or of the whole cluster.
+pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    let only = what.map(|name| selector::target(&world, name)).transpose()?;
+    let scope = only.as_ref().map(|(group, scope)| (group, scope));
+    read_timeline(&session, &mut world, scope).await?;
+    let seen = seen(&session, &mut world, only.as_ref()).await?;
+    let service = match &only {
+        Some((group, Scope::Service(name))) => Some((group, name)),
+        // A single service is a group on its own.
+        Some((group, Scope::Group)) if group.kind == GroupKind::Service => Some((group, &group.name)),
+        _ => None,
+    };
+    let images = match service {
+        Some((group, name)) => rollback_candidates::images(&session, &mut world, group, name).await?,
+        None => Vec::new(),
+    };
+    let here = local_history::changes(&session, &world, only.as_ref()).await;
+    let entries = timeline(&world, scope);
+    let events = entries.iter().filter_map(|entry| match entry {
+        TimelineEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),
+        TimelineEntry::Change(_) | TimelineEntry::Gap(_) => None,
+    });
+    let view = HistoryOutput {
+        changes: entries.iter().filter_map(TimelineEntry::change).map(change).collect(),
+        events: events.collect(),
+        local_only: here,
+        external: seen,
+        candidates: images,
+    };
+    if json {
+        session.out.json(&view);
+    } else {
+        text(&session.out, &entries, &view);
+        let now = session.cluster.docker.clock().now();
+        rollback_candidates::text(&session.out, service.map_or("", |(_, name)| name), &view.candidates, now);
+    }
+    Ok(Exit::Done)
+}
+
+/// Reads the records of the changes in a scope, and adds what happened without pinnace.
+///
+/// # Errors
+/// If a record cannot be read.
+pub async fn read_timeline(
+    session: &Session,
+    world: &mut World,
+    scope: Option<(&GroupKey, &Scope)>,
+) -> Result<(), Failure> {
+    let entries = timeline(world, scope);
+    let unread = entries.iter().filter_map(TimelineEntry::change).filter(|change| change.record.is_none());
+    let missing = unread.map(|change| FactQuery::Record(change.slot.change.clone())).collect();
+    session.cluster.learn(&missing, world, &mut Facts::default()).await?;
+    happened(session, world).await;
+    Ok(())
+}
+
+/// Adds what happened without pinnace: what this machine saw earlier, and what the swarm shows now, which is logged.
+async fn happened(session: &Session, world: &mut World) {
+    let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
+    let now = cluster.docker.clock().now();
+    let logged = cluster.logged_events(&swarm).await.unwrap_or_else(|error| {
+        session.out.note(&format!("warning: {error}"));
+        Vec::new()
+    });
+    world.apply(Observation::Events(logged), now);
+    let unwatched = cluster.unwatched(&swarm).await.unwrap_or_else(|error| {
+        session.out.note(&format!("warning: {error}"));
+        Vec::new()
+    });
+    world.apply(Observation::Unwatched(unwatched), now);
+    let fresh = external_events(world, world.events(), now);
+    record_events(session, world, fresh).await;
+}
+
+/// Adds new events, and logs them unless nothing may be written.
+pub async fn record_events(session: &Session, world: &mut World, fresh: Vec<ExternalEvent>) {
+    let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
+    world.apply(Observation::Events(fresh.clone()), cluster.docker.clock().now());
+    if !cluster.docker.is_read_only()
+        && let Err(error) = cluster.log_events(&swarm, fresh).await
+    {
+        session.out.note(&format!("warning: {error}"));
+    }
+}
+
+/// Returns the recorded external deploys; empty unless a group is named.
+async fn seen(
+    session: &Session,
+    world: &mut World,
+    only: Option<&(GroupKey, Scope)>,
+) -> Result<Vec<ExternalDeployEntry>, Failure> {
+    let Some((group, scope)) = only else { return Ok(Vec::new()) };
+    session.cluster.learn(&[FactQuery::ExternalDeploys(group.clone())].into(), world, &mut Facts::default()).await?;
+    let of = |seen: &&ExternalDeploy| scope.names(&seen.member, &seen.service);
+    Ok(world.history(group).sightings().filter(of).map(|sighting| record::to_wire(group, sighting)).collect())
+}
+
+/// Converts an entry of the journal for output.
+pub fn change(entry: &ChangeEntry) -> HistoryChange {
+    let labels = &entry.slot.labels;
+    let units = entry.record.iter().flat_map(|record| record.plan.units.iter().enumerate());
+    let units = units.map(|(at, one)| unit(one, entry.unit_state(at)));
+    HistoryChange {
+        id: entry.slot.change.clone(),
+        group: labels.group.clone(),
+        seq: entry.slot.seq,
+        at: entry.slot.created.or(labels.at),
+        operator: labels.by.clone(),
+        reason: Some(labels.why.clone()).filter(|why| !why.is_empty()),
+        kind: entry.record.as_ref().map(|record| record.plan.kind.as_str().to_owned()),
+        outcome: entry.journaled_outcome().to_owned(),
+        owner: entry.missing_owner().map(str::to_owned),
+        units: units.collect(),
+        orders: labels.orders().into_iter().map(HistoryCommand::from).collect(),
+    }
+}
+
+/// Converts a unit of a change for output.
+pub fn unit(unit: &Unit, state: UnitState) -> HistoryUnit {
+    let (value_before, value_after) = unit.value_edit().unzip();
+    HistoryUnit {
+        service: unit.service.clone(),
+        member: unit.member.clone(),
+        action: unit.action_str().to_owned(),
+        from: unit.from.clone(),
+        to: unit.to.clone(),
+        value_before,
+        value_after,
+        outcome: state.label().to_owned(),
+    }
+}
+
+fn text(out: &Out, entries: &[TimelineEntry<'_>], view: &HistoryOutput) {
+    let offset = offset();
+    if entries.is_empty() {
+        out.line("no changes yet");
+    }
+    for entry in entries {
+        let mut parts =
+            vec![when(entry.at(), offset), entry.outcome().to_owned(), entry.group_name(), entry.describe()];
+        parts.extend(Some(entry.by()).filter(|by| !by.is_empty()).map(|by| format!("by {by}")));
+        parts.extend(entry.change().map(|change| clean(&change.slot.change)));
+        out.line(&parts.join("  "));
+        if let Some(entry) = entry.change() {
+            details(out, &change(entry), offset);
+        }
+    }
+    if !view.local_only.is_empty() {
+        out.line("only in the local log of this machine:");
+        for change in &view.local_only {
+            out.line(&format!("{}  {}  {}  {}", when(change.at, offset), change.outcome, change.group, change.id));
+            details(out, change, offset);
+        }
+    }
+    let rows = view.external.iter().map(|one| {
+        let by = format!("recorded by {}", one.by);
+        vec![when(one.at, offset), "external".to_owned(), one.service.clone(), out::short(&one.image), by]
+    });
+    out.table(&rows.collect::<Vec<_>>());
+}
+
+/// Formats a time by the clock of the console: this machine's time zone.
+fn when(at: Option<Time>, offset: i32) -> String {
+    at.map(|at| format!("{} {}", at.date(offset), &at.clock(offset)[..5])).unwrap_or_default()
+}
+
+fn details(out: &Out, change: &HistoryChange, offset: i32) {
+    if let Some(reason) = &change.reason {
+        out.line(&format!("    reason: {reason}"));
+    }
+    for order in &change.orders {
+        out.line(&clean(&format!("    {}  {} by {}", when(Some(order.at), offset), order.order, order.by)));
+    }
+    let rows = change.units.iter().map(|unit| {
+        vec![
+            format!("    {}", unit.outcome),
+            unit.service.clone(),
+            match (&unit.value_before, &unit.value_after) {
+                (Some(before), Some(after)) => format!("{before} → {after}"),
+                _ => format!("{} → {}", out::short(&unit.from.image), out::short(&unit.to.image)),
+            },
+        ]
+    });
+    out.table(&rows.collect::<Vec<_>>());
+}

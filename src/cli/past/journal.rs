@@ -1,0 +1,107 @@
+//! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
+
+use super::local_history::logged_changes;
+use crate::cli::Exit;
+use crate::cli::connect::cluster_guard::{GuardQuestions, obstacle};
+use crate::cli::connect::session::{CliContext, Failure, Session};
+use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
+use pinnace_core::sanitize::clean;
+use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
+
+/// Lists the faulty entries; exit code 1 if there are any.
+pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let (place, faults) = faults(&session).await?;
+    let entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
+    let is_sound = entries.is_empty();
+    let can_repair = entries.iter().any(|entry| entry.repair != "keep");
+    show(&session, &place, entries, json);
+    if can_repair {
+        session.out.note("hint: `pinnace journal repair` shows what it would do");
+    }
+    Ok(if is_sound { Exit::Done } else { Exit::Trouble })
+}
+
+/// Repairs the faulty entries; without `yes`, only shows what would be done.
+pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let (place, faults) = faults(&session).await?;
+    let open = faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
+    if yes
+        && open > 0
+        && let Some(exit) = obstacle(&session, named, GuardQuestions::Name).await
+    {
+        return Ok(exit);
+    }
+    let (mut entries, mut failed) = (Vec::new(), None);
+    for fault in &faults {
+        let is_kept = matches!(fault.repair, JournalRepair::Keep(_));
+        let is_repaired = yes && !is_kept && failed.is_none() && {
+            failed = session.cluster.journal.repair(fault).await.err();
+            failed.is_none()
+        };
+        entries.push(entry(fault, is_repaired));
+    }
+    show(&session, &place, entries, json);
+    if let Some(fault) = failed {
+        return Err(fault.into());
+    }
+    if open > 0 && !yes {
+        session.out.note("nothing was changed; repair it with `pinnace journal repair --yes`");
+        return Ok(Exit::Choice);
+    }
+    Ok(Exit::Done)
+}
+
+/// Reads the whole journal, and this machine's log for the records that it still has.
+async fn faults(session: &Session) -> Result<(JournalPlace, Vec<FaultyEntry>), Failure> {
+    let stored = session.cluster.journal.audited().await?;
+    let swarm = session.cluster.docker.info().await?.engine.swarm;
+    let logged = logged_changes(session, &swarm).await;
+    let known = |change: &str| Some((**logged.get(change)?.prepared.as_ref()?).clone());
+    let place = session.cluster.journal.place().await?;
+    let faults = audit(&stored, &place, known);
+    Ok((place, faults))
+}
+
+fn entry(fault: &FaultyEntry, is_repaired: bool) -> JournalFaultEntry {
+    let (repair, hint) = match &fault.repair {
+        JournalRepair::Remove => ("remove", None),
+        JournalRepair::Restore(_) => ("restore", None),
+        JournalRepair::Keep(hint) => ("keep", Some(hint.clone())),
+    };
+    JournalFaultEntry {
+        config: fault.config.clone(),
+        problem: fault.why.clone(),
+        harm: fault.harm.clone(),
+        repair: repair.to_owned(),
+        hint,
+        is_repaired,
+    }
+}
+
+fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>, json: bool) {
+    let out = &session.out;
+    if json {
+        out.json(&JournalFaultReport { faults });
+        return;
+    }
+    if faults.is_empty() {
+        out.line("every entry of the journal can be read");
+    }
+    for fault in &faults {
+        out.line(&clean(&format!("{}: {}", place.name(&fault.config), fault.problem)));
+        out.line(&clean(&format!("  harm:   {}", fault.harm)));
+        let repair = match (fault.repair.as_str(), fault.is_repaired) {
+            ("remove", false) => "remove it",
+            ("remove", true) => "removed",
+            ("restore", false) => "write the record again, from this machine's log",
+            ("restore", true) => "written again, from this machine's log",
+            _ => "none",
+        };
+        out.line(&format!("  repair: {repair}"));
+        if let Some(hint) = &fault.hint {
+            out.line(&clean(&format!("  hint:   {hint}")));
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The verbs about the journal and the history.
+
+pub(super) mod events;
+pub(super) mod history;
+pub(super) mod journal;
+pub(super) mod local_history;
+pub(super) mod record;
+pub(super) mod rollback_candidates;

@@ -1,0 +1,217 @@
+//! Completion in the shell, with the names of the swarm, and the manual page.
+
+use std::ffi::OsStr;
+use std::time::Duration;
+
+use clap::Command;
+use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
+use clap_complete::env::CompleteEnv;
+
+use super::image_completion;
+use crate::cli::args::{Args, CompletionShell};
+use crate::cli::connect::session::{Failure, usage};
+use crate::cli::{Exit, Out};
+use pinnace_core::swarm::GroupKey;
+use pinnace_engine::docker::{Docker, EndpointInputs};
+
+/// The environment variable by which the shell asks for completions.
+const VARIABLE: &str = "PINNACE_COMPLETE";
+/// The time after which an engine that does not answer is left out: the shell waits meanwhile.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The ids of the arguments that name a group, a member or a service.
+const TARGETS: [&str; 4] = ["group", "target", "what", "replicas"];
+
+/// The ids of the arguments that name an image.
+const IMAGES: [&str; 4] = ["pin", "image", "base", "reference"];
+
+/// Bash splits the line also at `:` and `=`, which images and pins contain. This joins the parts of a word again, and returns
+/// only what follows the parts that bash keeps.
+const WHOLE_WORDS: &str = r#"
+_pinnace_whole_words() {
+    local parts=("${COMP_WORDS[@]}") at=$COMP_CWORD rest=$COMP_LINE
+    local -a words=()
+    local part index current=0
+    for index in "${!parts[@]}"; do
+        part=${parts[index]}
+        if [[ $index -gt 0 && -n $part && $rest != [[:space:]]* ]]; then
+            words[${#words[@]}-1]+=$part
+        else
+            rest=${rest#"${rest%%[![:space:]]*}"}
+            words+=("$part")
+        fi
+        rest=${rest:${#part}}
+        [[ $index -eq $at ]] && current=$((${#words[@]} - 1))
+    done
+    local COMP_WORDS=("${words[@]}") COMP_CWORD=$current
+    local word=${words[current]}
+    local typed=$2
+    _clap_complete_pinnace "$1" "$word" "$3"
+    local kept=${word%"$typed"}
+    COMPREPLY=("${COMPREPLY[@]#"$kept"}")
+}
+complete -o nospace -o bashdefault -F _pinnace_whole_words pinnace
+"#;
+
+/// Answers the shell and ends the process, if the shell asks for completions.
+pub fn complete() {
+    CompleteEnv::with_factory(command).var(VARIABLE).complete();
+}
+
+/// Returns the command line with the names that the swarm knows.
+fn command() -> Command {
+    fn named(command: Command) -> Command {
+        if command.get_name() == "sim" {
+            return command;
+        }
+        let command = command.mut_args(|arg| match arg.get_id().as_str() {
+            id if IMAGES.contains(&id) => arg.add(ArgValueCompleter::new(images)),
+            "nodes" => arg.add(ArgValueCandidates::new(|| candidates(nodes))),
+            // Hidden where a verb does not use it.
+            "context" if !arg.is_hide_set() => arg.add(ArgValueCandidates::new(contexts)),
+            id if TARGETS.contains(&id) => arg.add(ArgValueCandidates::new(|| candidates(groups_and_services))),
+            _ => arg,
+        });
+        command.mut_subcommands(named)
+    }
+    Args::command_line().mut_subcommands(named)
+}
+
+/// Asks the engine for names; none if it does not answer in time.
+fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> Vec<CompletionCandidate> {
+    let found = || {
+        pinnace_engine::install_crypto();
+        let endpoint = EndpointInputs::from_env(typed("--host"), typed("--context")).endpoint().ok()?;
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
+        runtime.block_on(async {
+            let docker = Docker::new(endpoint, true).ok()?;
+            tokio::time::timeout(PATIENCE, names(docker)).await.ok()?
+        })
+    };
+    let candidate =
+        |(name, help): (String, String)| CompletionCandidate::new(name).help((!help.is_empty()).then(|| help.into()));
+    found().unwrap_or_default().into_iter().map(candidate).collect()
+}
+
+/// Completes an image: its repository, then its tag.
+fn images(typed: &OsStr) -> Vec<CompletionCandidate> {
+    let typed = typed.to_string_lossy();
+    candidates(async |docker| {
+        let words = image_completion::words(&typed, docker).await?;
+        Some(words.into_iter().map(|word| (word, String::new())).collect())
+    })
+}
+
+/// Returns the names of Docker's contexts.
+fn contexts() -> Vec<CompletionCandidate> {
+    EndpointInputs::from_env(None, None).contexts().names.into_iter().map(CompletionCandidate::new).collect()
+}
+
+/// Returns the value of a flag that is already on the command line.
+fn typed(flag: &str) -> Option<String> {
+    let args: Vec<String> = std::env::args().collect();
+    args.iter().skip_while(|arg| *arg != flag).nth(1).cloned()
+}
+
+async fn groups_and_services(docker: Docker) -> Option<Vec<(String, String)>> {
+    let services = docker.services(None).await.ok()?;
+    let mut names: Vec<(String, String)> =
+        services.iter().map(|service| (service.name.clone(), "service".to_owned())).collect();
+    names.extend(services.iter().map(|service| {
+        let group = GroupKey::of(service);
+        (group.name.clone(), group.kind.as_str().to_owned())
+    }));
+    names.sort();
+    names.dedup_by(|one, other| one.0 == other.0);
+    Some(names)
+}
+
+async fn nodes(docker: Docker) -> Option<Vec<(String, String)>> {
+    let nodes = docker.nodes().await.ok()?;
+    let describe = |node: &pinnace_core::swarm::Node| format!("{} {}, {}", node.state, node.role, node.availability);
+    Some(nodes.iter().map(|node| (node.hostname.clone(), describe(node))).collect())
+}
+
+fn broken(error: &std::io::Error) -> Failure {
+    usage(format!("cannot write: {error}"), "")
+}
+
+/// Prints the code that a shell sources to complete command lines of pinnace.
+pub fn print_script(out: &Out, shell: CompletionShell) -> Result<Exit, Failure> {
+    let name = match shell {
+        CompletionShell::Bash => "bash",
+        CompletionShell::Fish => "fish",
+        CompletionShell::Zsh => "zsh",
+    };
+    let shells = clap_complete::env::Shells::builtins();
+    let mut script = Vec::new();
+    if let Some(known) = shells.completer(name) {
+        known
+            .write_registration(VARIABLE, "pinnace", "pinnace", "pinnace", &mut script)
+            .map_err(|error| broken(&error))?;
+    }
+    if matches!(shell, CompletionShell::Bash) {
+        script.extend_from_slice(WHOLE_WORDS.as_bytes());
+    }
+    out.line(String::from_utf8_lossy(&script).trim_end());
+    Ok(Exit::Done)
+}
+
+/// Prints the manual page: all verbs with their options.
+pub fn print_manual(out: &Out) -> Result<Exit, Failure> {
+    let page = manual().map_err(|error| broken(&error))?;
+    out.line(page.trim_end());
+    Ok(Exit::Done)
+}
+
+fn manual() -> std::io::Result<String> {
+    let mut command = Args::command_line();
+    command.build();
+    let mut page = Vec::new();
+    clap_mangen::Man::new(command.clone()).render(&mut page)?;
+    // The page of each verb is a part of this one.
+    let mut text = String::from_utf8_lossy(&page).replace("pinnace\\-", "pinnace ").replace("(1)\n", "\n");
+    for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help" && !verb.is_hide_set()) {
+        let mut section = Vec::new();
+        let man = clap_mangen::Man::new(verb.clone());
+        man.render_synopsis_section(&mut section)?;
+        man.render_description_section(&mut section)?;
+        man.render_options_section(&mut section)?;
+        // One page: what is a section of a page of its own is a subsection here.
+        let section = String::from_utf8_lossy(&section).replace(".SH ", ".SS ");
+        text.extend([".SH PINNACE ", &verb.get_name().to_uppercase(), "\n", &section]);
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_verb_that_names_something_in_the_swarm_completes_it() {
+        let command = command();
+        command.clone().debug_assert();
+        let completes = |command: &Command| {
+            command.get_arguments().any(|arg| arg.get::<ArgValueCandidates>().is_some())
+                || command
+                    .get_subcommands()
+                    .any(|sub| sub.get_arguments().any(|arg| arg.get::<ArgValueCandidates>().is_some()))
+        };
+        let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
+        let named = [
+            "status", "why", "logs", "pins", "check", "plan", "apply", "rollback", "redeploy", "node", "scale",
+            "record", "events", "history",
+        ];
+        assert_eq!(verbs, named);
+    }
+
+    #[test]
+    fn the_manual_has_the_options_of_every_verb() {
+        let manual = manual().unwrap();
+        for verb in Args::command_line().get_subcommands() {
+            assert!(manual.contains(&format!(".SH PINNACE {}", verb.get_name().to_uppercase())), "{}", verb.get_name());
+        }
+        assert!(manual.contains("\\-\\-roll\\-back") && !manual.contains("(1)\n"));
+    }
+}

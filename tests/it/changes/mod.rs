@@ -1,0 +1,10 @@
+//! Changes on a real swarm.
+
+mod custom_images;
+mod drains;
+mod failures;
+mod plan_options;
+mod plans;
+pub(crate) mod rollback;
+mod scaling;
+mod without_registry;

@@ -1,0 +1,53 @@
+//! A leader that loses the other managers, on a real swarm of its own.
+
+use crate::lab::{Lab, Second, limit, wait_for};
+use crate::support::terminal::Terminal;
+
+/// Lists are answered for some seconds more, but no write: the screen says so, and names the others. They go on without it.
+#[test]
+fn a_leader_that_is_cut_off_says_so() {
+    if Lab::get().is_none() {
+        return;
+    }
+    let second = Second::up("cut off");
+    let lab = &second.lab;
+    let nodes = lab.engine(1).get("/nodes");
+    let leads = |node: usize| {
+        let mut all = nodes.as_array().unwrap().iter();
+        let own = all.find(|one| one["Description"]["Hostname"] == format!("node-{node}").as_str());
+        own.unwrap()["ManagerStatus"]["Leader"] == true
+    };
+    let leader = (1..=3).find(|node| leads(*node)).unwrap();
+    let others: Vec<String> = (1..=3).filter(|node| *node != leader).map(|node| format!("node-{node}")).collect();
+    let host = ("DOCKER_HOST".to_owned(), format!("unix://{}", lab.socket(leader).display()));
+    let (mut terminal, _folder) = Terminal::console_at(&[host], (200, 40), "");
+    terminal.wait("first screen", limit(10), |text| text.contains("kitchen-sink") && text.contains("live"));
+
+    second.node(leader, "cut");
+    let engine = lab.engine(leader);
+    let write = std::thread::spawn(move || {
+        engine.ask("POST", "/configs/create", r#"{"Name":"cut-off","Data":"eA==","Labels":{}}"#)
+    });
+    let statement = format!("node-{leader} does not reach the managers {}", others.join(", "));
+    wait_for("the state on the screen", 12, || {
+        // The engine notices it after 2 s, and no event says so.
+        terminal.press("\u{12}");
+        std::thread::sleep(std::time::Duration::from_secs(1));
+        terminal.text().contains(&statement).then_some(())
+    });
+    let text = terminal.text();
+    assert!(text.contains("ask another manager") && text.contains(&format!("{} (10.", others[0])), "{text}");
+    assert!(text.contains("kitchen-sink"), "the last picture stays:\n{text}");
+    let status = lab.program(leader).run(&["status"]);
+    // On a slow machine the leader has given up its office by now.
+    let is_said = status.err.contains(&statement) || status.err.contains("this manager has no leader");
+    assert!(is_said && status.err.contains("ask another manager") && status.err.contains("10."), "{status:?}");
+    let (code, body) = write.join().unwrap();
+    assert_eq!(code, 500, "{body}");
+
+    terminal.wait("the end of its answers", limit(20), |text| {
+        text.contains("data is") && text.contains(&format!("{statement}, and has no leader"))
+    });
+    terminal.press("\u{3}");
+    terminal.end(limit(10));
+}

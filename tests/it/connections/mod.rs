@@ -1,0 +1,10 @@
+//! Engines and what they answer, over each transport.
+
+mod cut_off_leader;
+mod image_search;
+mod logs;
+mod service_states;
+mod simulated;
+mod ssh;
+mod swarm;
+mod tcp;

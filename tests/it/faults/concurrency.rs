@@ -1,0 +1,217 @@
+//! Many verbs, kills and two consoles on the same groups at the same time, on a real swarm: nothing is lost, and nothing is
+//! posted twice.
+//!
+//! A usual run leaves it out. `PINNACE_CROWD=all` runs 1,200 verbs, as `tests/run all` does; `PINNACE_CROWD=7` runs the part
+//! with that number.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use serde_json::Value;
+
+use crate::lab::{Group, Image, Lab, Program, part, wait_for};
+use crate::support::proxy::{Act, Call, Proxy, When};
+use crate::support::terminal::Terminal;
+
+/// Number of verbs that run at the same time.
+const AT_ONCE: usize = 6;
+/// Number of verbs for each group; the journal keeps 50 changes of a group.
+const OF_GROUP: usize = 24;
+const PART: usize = 48;
+const ALL: usize = 1200;
+
+/// A generator of numbers that depend only on its seed (splitmix64).
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, most: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        (mixed ^ (mixed >> 31)) % most
+    }
+
+    fn choice(&mut self, most: usize) -> usize {
+        usize::try_from(self.below(most as u64)).unwrap()
+    }
+}
+
+fn changes(lab: &Lab, group: &Group) -> Vec<Value> {
+    let view = lab.program(3).run(&["history", &group.name, "--json"]).exit(0).json();
+    view["changes"].as_array().unwrap().clone()
+}
+
+fn open(changes: &[Value]) -> Option<String> {
+    let is_open = |change: &&Value| ["running", "detached"].contains(&change["outcome"].as_str().unwrap());
+    changes.iter().find(is_open).map(|change| change["id"].as_str().unwrap().to_owned())
+}
+
+/// Runs a random verb, and sometimes kills it at one of its writes; returns its service updates.
+fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (String, Vec<Call>) {
+    let image = &images[dice.choice(2)].text;
+    let pins = ["a", "b"].map(|member| format!("{member}={image}"));
+    let name = group.name.as_str();
+    let change;
+    let args = match dice.below(10) {
+        0..=3 => vec!["apply", name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"],
+        4 => vec!["rollback", name, "--ack", "--settle", "0"],
+        5 => vec!["redeploy", name, "--ack", "--settle", "0"],
+        6 => vec!["status", name],
+        7 => vec!["history", name],
+        way => match open(&changes(lab, group)) {
+            Some(id) => {
+                change = id;
+                vec!["resume", &change, if way == 8 { "--continue" } else { "--roll-back" }, "--settle", "0"]
+            }
+            None => vec!["apply", name, "--pin", &pins[1], "--ack", "--settle", "0"],
+        },
+    };
+    let (nth, at) = (1 + dice.choice(10), if dice.below(2) == 0 { When::Before } else { When::After });
+    let kills = dice.below(4) == 0;
+    let proxy = Proxy::new(&lab.socket(1 + dice.choice(3)), move |call, when| {
+        if kills && call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass }
+    });
+    let running = Program::new(&proxy.socket()).start(&args);
+    proxy.may_kill(&running);
+    let said = running.end();
+    if proxy.struck() {
+        // The engine's answer to the write may come after the end of the program.
+        wait_for("the write", 10, || proxy.writes().into_iter().find(|call| call.nth == Some(nth)));
+    }
+    let is_fine = match said.code {
+        None => kills,
+        // 2 is a mistake in the command line, 101 a panic.
+        Some(code) => matches!(code, 0 | 1 | 3 | 4 | 5),
+    };
+    assert!(is_fine && !said.err.contains("panicked"), "{said:?}");
+    (format!("{} → {:?}", args[0], said.code), updates(&proxy))
+}
+
+/// Returns the service updates that a proxy saw.
+fn updates(proxy: &Proxy) -> Vec<Call> {
+    proxy.calls().into_iter().filter(|call| call.service().is_some()).collect()
+}
+
+/// Lists service updates and the units of the journal, for the message of a failure.
+fn both_sides(posted: &[(String, Call)], changes: &[Value]) -> String {
+    let image = |spec: &str| {
+        let spec: Value = serde_json::from_str(spec).unwrap_or_default();
+        let task = &spec["TaskTemplate"];
+        format!("{} {}", task["ContainerSpec"]["Image"].as_str().unwrap_or("?"), task["ForceUpdate"])
+    };
+    let post = |(verb, call): &(String, Call)| {
+        let was = call.was.as_deref().map(image).unwrap_or_default();
+        format!("{verb}: {} {} {} -> {} {}", call.status, call.path, was, image(&call.body), call.reply)
+    };
+    let posts: Vec<_> = posted.iter().map(post).collect();
+    format!("{}\n{}", posts.join("\n"), serde_json::to_string_pretty(changes).unwrap())
+}
+
+/// Finishes what is open, and compares the journal with what was posted.
+fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<(String, Call)>) {
+    let proxy = Proxy::watching(&lab.socket(2));
+    let program = Program::new(&proxy.socket());
+    if let Some(change) = open(&changes(lab, group)) {
+        program.run(&["resume", &change, "--continue", "--settle", "0"]).exit(0);
+    }
+    // A change in both directions: one of them changes the images, whatever they are.
+    for image in images {
+        let pins = ["a", "b"].map(|member| format!("{member}={}", image.text));
+        program.run(&["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"]).exit(0);
+        for service in &group.services {
+            let runs = lab.engine(3).image(service);
+            assert!(
+                runs == image.text || runs == image.pinned(),
+                "{service} runs {runs}, not {}: {}",
+                image.text,
+                both_sides(&posted, &changes(lab, group))
+            );
+        }
+    }
+    posted.extend(updates(&proxy).into_iter().map(|call| ("end".to_owned(), call)));
+    let landed = posted.iter().filter(|(_, call)| call.landed()).count();
+    let changes = changes(lab, group);
+    let mut numbers: Vec<u64> = changes.iter().map(|change| change["seq"].as_u64().unwrap()).collect();
+    numbers.reverse();
+    assert_eq!(
+        numbers,
+        (1..=numbers.len() as u64).collect::<Vec<_>>(),
+        "no number is missing, and none is there twice"
+    );
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for unit in changes.iter().flat_map(|change| change["units"].as_array().unwrap()) {
+        if unit["action"] != "none" {
+            *counts.entry(unit["outcome"].as_str().unwrap()).or_default() += 1;
+        }
+    }
+    let of = |word: &str| counts.get(word).copied().unwrap_or(0);
+    let wanted = of("done") + 2 * of("rolled-back");
+    assert!(
+        landed <= wanted && (wanted - landed).is_multiple_of(2),
+        "{landed} updates landed for {counts:?}: {}",
+        both_sides(&posted, &changes)
+    );
+    assert!(landed >= of("done"), "{landed} updates landed for {counts:?}: {}", both_sides(&posted, &changes));
+    let slots = group.slots();
+    assert!(
+        slots.iter().all(|(state, _, post)| state != "running" && state != "detached" && post.is_empty()),
+        "{slots:?}"
+    );
+}
+
+#[test]
+fn a_crowd_of_verbs_and_consoles() {
+    let Some(lab) = Lab::get() else { return };
+    let images = ["1", "2"].map(|tag| lab.push(&format!("it/crowd/app:{tag}"), "sleep", &[]));
+    let Ok(wanted) = std::env::var("PINNACE_CROWD") else {
+        println!("left out: a crowd of verbs takes long (`tests/run all`, or PINNACE_CROWD=1)");
+        return;
+    };
+    let verbs = if wanted == "all" { ALL } else { PART };
+    let minutes = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs() / 60;
+    let number: u64 = wanted.parse().unwrap_or(minutes);
+    println!("PINNACE_CROWD={}: {verbs} of {ALL} verbs", if wanted == "all" { wanted } else { number.to_string() });
+    // The services have no tasks, so that an update completes at once.
+    let groups: Vec<Group> = (0..verbs / OF_GROUP)
+        .map(|_| {
+            Group::new(&lab, "stack", |name| ["a", "b"].map(|member| part(name, member, &images[0].text, 0)).into())
+        })
+        .collect();
+    let consoles = [(80, 24), (120, 40)].map(|size| {
+        let (mut terminal, folder) = Terminal::console(&lab, size, "");
+        terminal.wait("the first screen", Duration::from_secs(30), |text| text.contains("kitchen-sink"));
+        terminal.press("h");
+        (terminal, folder)
+    });
+    let posted: Vec<Mutex<Vec<(String, Call)>>> = groups.iter().map(|_| Mutex::default()).collect();
+    let (next, told) = (AtomicUsize::new(0), Mutex::new(BTreeMap::<String, usize>::new()));
+    std::thread::scope(|scope| {
+        for _ in 0..AT_ONCE {
+            scope.spawn(|| {
+                loop {
+                    let nth = next.fetch_add(1, Ordering::Relaxed);
+                    if nth >= verbs {
+                        break;
+                    }
+                    let at = nth % groups.len();
+                    let mut dice = Dice(number * 10_000 + nth as u64);
+                    let (line, calls) = verb(&lab, &groups[at], &images, &mut dice);
+                    let calls = calls.into_iter().map(|call| (format!("{nth} {line}"), call));
+                    posted[at].lock().unwrap().extend(calls);
+                    *told.lock().unwrap().entry(line).or_default() += 1;
+                }
+            });
+        }
+    });
+    println!("{:#?}", told.into_inner().unwrap());
+    for (group, posted) in groups.iter().zip(posted) {
+        assert_sound(&lab, group, &images, posted.into_inner().unwrap());
+    }
+    for (mut terminal, _folder) in consoles {
+        terminal.wait("the history", Duration::from_secs(30), |text| text.contains("newest first"));
+        terminal.press("\u{3}");
+        assert_eq!(terminal.end(Duration::from_secs(20)), 0, "{}", terminal.text());
+    }
+}

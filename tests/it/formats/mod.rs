@@ -1,0 +1,7 @@
+//! What is stored, printed and read: compatibility, samples, documents and broken input.
+
+mod compatibility;
+pub(crate) mod docs;
+mod fuzz;
+mod messages;
+mod samples;

@@ -1,0 +1,67 @@
+//! Each way to make a cluster read-only, with the program as its users start it, behind a proxy that sees all requests.
+//! `scripts/read_only.rs` tries each verb and action on a cluster that is read-only.
+
+use std::process::Command;
+
+use crate::lab::{Engine, Program};
+use crate::process::secrets::Simulated;
+use crate::support::proxy::{Call, Proxy};
+
+const SCALE: &[&str] = &["scale", "shop_a=2", "--ack", "--settle", "0"];
+
+const ANOTHER: &str = "swarm = 'w4vz1ka0f3qj8x5tn2ldy7hce'";
+
+#[test]
+fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
+    let simulated = Simulated::start();
+    let proxy = Proxy::watching(&simulated.socket());
+    let [watched, direct] = [proxy.socket(), simulated.socket()].map(|path| format!("unix://{}", path.display()));
+    let cluster = |hosts: &str| format!("[[cluster]]\nname = 'prod-eu'\nhost = {hosts}\n");
+    let guard = |pattern: &str| format!("[[guard]]\ncluster = '{pattern}'\nread_only = true\n");
+    let own = cluster(&format!("'{watched}'"));
+    let operator = |settings: &str| {
+        let program = Program::new(&proxy.socket());
+        program.configure("config.toml", settings);
+        program
+    };
+    let by_context = |host: &str| {
+        let program = operator(&guard("prod*"));
+        let mut docker = Command::new("docker");
+        docker.args(["context", "create", "prod-eu", "--docker", &format!("host={host}")]);
+        docker.env("DOCKER_CONFIG", program.home().join("docker")).output().ok().map(|_| program)
+    };
+    let swarm = Engine::new(&simulated.socket()).get("/info")["Swarm"]["Cluster"]["ID"].to_string();
+    let down = cluster("'unix:///nosuch'") + "read_only = true\n";
+    let mut ways = vec![
+        ("the flag", operator(""), vec!["--read-only"]),
+        ("the setting", operator("read_only = true"), vec![]),
+        ("its name", operator(&format!("{own}read_only = true")), vec!["--context", "prod-eu"]),
+        ("its address", operator(&format!("{own}read_only = true")), vec!["--host", &watched]),
+        ("a pattern", operator(&format!("{own}{}", guard("prod*"))), vec![]),
+        (
+            "its second manager",
+            operator(&(cluster(&format!("['{direct}', '{watched}']")) + "read_only = true")),
+            vec![],
+        ),
+        ("another address", operator(&(cluster(&format!("'{direct}'")) + "read_only = true")), vec![]),
+        ("the id of its swarm", operator(&format!("{down}swarm = {swarm}")), vec![]),
+        ("the id alone", operator(&format!("[[cluster]]\nname = 'gone'\nread_only = true\nswarm = {swarm}")), vec![]),
+        ("an outdated id", operator(&(cluster(&format!("'{direct}'")) + "read_only = true\n" + ANOTHER)), vec![]),
+    ];
+    ways.extend(by_context(&watched).map(|program| ("its Docker context", program, vec![])));
+    ways.extend(by_context(&direct).map(|program| ("a Docker context with another address", program, vec![])));
+    for (way, program, flags) in ways {
+        for verb in [SCALE, &["record", "--follow"]] {
+            let said = program.run(&[verb, &flags].concat());
+            assert!(said.code == Some(3) && said.err.contains("is read-only here"), "{way}: {said:?}");
+        }
+        assert!(!proxy.calls().iter().any(Call::is_write), "{way}: {:?}", proxy.calls());
+    }
+    for flags in [["--context", "prod-eu"], ["--host", &watched]] {
+        let other = operator(&format!("{own}{ANOTHER}")).run(&[SCALE, &flags].concat()).exit(4);
+        assert!(other.err.contains("belongs to another swarm"), "{other:?}");
+    }
+    let said = operator(&format!("{down}{}", guard("test*"))).run(SCALE).exit(0);
+    assert!(said.err.contains("guarded cluster prod-eu does not answer"), "{said:?}");
+    assert!(proxy.calls().iter().any(Call::landed), "guards of other clusters forbid nothing");
+}

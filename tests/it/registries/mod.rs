@@ -1,0 +1,7 @@
+//! The registry client, on real and simulated registries.
+
+mod inspect;
+mod registry;
+mod registry_lab;
+mod registry_login;
+mod simulated_registry;

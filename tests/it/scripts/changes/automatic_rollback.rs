@@ -1,0 +1,82 @@
+//! Rollbacks after a failed unit that nobody ordered: they return no service to an image that was failing.
+
+use serde_json::json;
+
+use crate::scripts::*;
+
+/// A stack whose first service fails with its present image. No rollout of the second is paused: a killed change with one could
+/// only be resumed forward.
+const STACK: &str = r#"
+[[service]]
+name = "till_a"
+image = "r.example:5000/app:bad"
+labels = { "com.docker.stack.namespace" = "till" }
+[[service]]
+name = "till_b"
+image = "r.example:5000/app:1"
+labels = { "com.docker.stack.namespace" = "till" }
+[service.spec.UpdateConfig]
+Parallelism = 1
+FailureAction = "continue"
+"#;
+
+/// Repairs the first service, and breaks the second.
+async fn apply(operator: &Operator, more: &[&str]) -> Said {
+    let pins = [format!("a={HUB}/app:2"), format!("b={HUB}/app:bad")];
+    let args = ["apply", "till", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0", "--ack"];
+    operator.run(&[&args, more].concat()).await
+}
+
+async fn images(swarm: &Swarm) -> Vec<String> {
+    let specs = swarm.specs(&["till_a", "till_b"]).await;
+    let image = |spec: &String| {
+        let spec: Value = serde_json::from_str(spec).unwrap();
+        let image = spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap().to_owned();
+        image.split('@').next().unwrap().to_owned()
+    };
+    specs.iter().map(image).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repaired_service_stays_repaired() {
+    let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
+    let said = apply(&swarm.at("node-1"), &[]).await.exit(5);
+    assert!(said.out.contains("once it runs, it keeps the new image, even if a later service fails"), "{}", said.out);
+    let ended = "partial: update app:2 on a; not rolled back, because the image before was failing";
+    assert!(said.out.contains(ended), "{}", said.out);
+    assert!(!said.err.contains("take back what it changed"), "{}", said.err);
+    assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), format!("{HUB}/app:1")]);
+}
+
+/// Checks that a change which is killed at any write and continued elsewhere ends as if it had not been.
+#[tokio::test(start_paused = true)]
+async fn a_repaired_service_stays_repaired_after_a_kill() {
+    let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
+    let operator = swarm.at("node-1");
+    apply(&operator, &["--json"]).await.exit(5);
+    let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
+    let claim = writes.iter().position(|write| write == "claim").unwrap() + 1;
+    let end = writes.iter().position(|write| write.starts_with("slot left")).unwrap() + 1;
+    for nth in claim + 1..=end {
+        let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
+        let first =
+            swarm.behind(
+                "node-1",
+                move |call, when| {
+                    if call.nth == Some(nth) && when == When::Before { Act::Kill } else { Act::Pass }
+                },
+            );
+        assert_eq!(apply(&first, &[]).await.code, None);
+        let second = swarm.at("node-2");
+        let history = second.run(&["history", "till", "--json"]).await.exit(0).json();
+        let change = history["changes"][0]["id"].as_str().unwrap();
+        let args = ["resume", change, "--continue", "--settle", "0", "--json"];
+        let ended = second.run(&args).await.exit(5).json();
+        let context = format!("killed before write {nth} ({}): {ended:#}", writes[nth - 1]);
+        assert_eq!((&ended["outcome"], &ended["units"][0]), (&json!("partial"), &json!("done")), "{context}");
+        // The order to continue accepts a failure that the journal names already.
+        let is_named = writes[..nth - 1].iter().any(|write| write.starts_with("slot running df"));
+        let second = if is_named { images(&swarm).await.remove(1) } else { format!("{HUB}/app:1") };
+        assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), second], "{context}");
+    }
+}

@@ -1,0 +1,13 @@
+//! Changes from plan to outcome.
+
+mod automatic_rollback;
+mod follow_change;
+mod jobs;
+mod kills;
+mod marks;
+mod node_screen;
+pub(crate) mod nodes;
+mod one_shots;
+mod outages;
+mod rollback_candidates;
+mod scale;

@@ -1,0 +1,58 @@
+//! The maintenance of a node through the console: drain it, close the console, and find out later whether the machine can be
+//! stopped, and who drained it.
+
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+#[tokio::test(start_paused = true)]
+async fn the_maintenance_of_a_node_survives_a_closed_console() {
+    let swarm = Swarm::start();
+    let first = swarm.at("node-1");
+    let mut desk = Desk::open(&first, (120, 40));
+    desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
+    desk.press("tab j j enter");
+    desk.wait("what the node carries alone", 10, |text| {
+        text.contains("node node-3") && text.contains("bound here") && text.contains("postgres-n")
+    })
+    .await;
+    desk.press("o enter");
+    desk.wait("the plan", 10, |text| text.contains("plan is up to date")).await;
+    desk.press("e");
+    desk.type_in("replace disk");
+    desk.press("enter w a");
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+    desk.hang_up().await;
+
+    // Later, on another manager.
+    tokio::time::sleep(Duration::from_secs(3600)).await;
+    let second = swarm.at("node-2");
+    let mut desk = Desk::open(&second, (160, 40));
+    desk.wait("the drained node in the list", 10, |text| text.contains("drained 1h")).await;
+    desk.press("tab enter");
+    desk.wait("that the machine can be stopped", 10, |text| {
+        ["its machine can be stopped", "drained 1h ago by ", "replace disk", "press o to activate it again"]
+            .iter()
+            .all(|part| text.contains(part))
+    })
+    .await;
+    let status = second.run(&["status"]).await;
+    assert!(status.out.contains("node-3: drained 1h ago by "), "{}", status.out);
+    let status = second.run(&["status", "--json"]).await.json();
+    let condition = &status["nodes"][2]["conditions"][0];
+    assert_eq!((&condition["condition"], &condition["reason"]), (&"drained".into(), &"replace disk".into()));
+    assert!(condition["since"].is_string() && condition["by"].is_string(), "{condition}");
+    let why = second.run(&["why", "node-3"]).await;
+    assert!(why.out.contains("tasks moved ") && why.out.contains("to node-"), "{}", why.out);
+    desk.press("R");
+    desk.wait("the way back", 10, |text| text.contains("plan is up to date")).await;
+    desk.press("a");
+    desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
+    let status = second.run(&["status"]).await;
+    assert!(!status.out.contains("node-3: "), "{}", status.out);
+
+    // What another client does has no author.
+    swarm.fault(Fault::Node { name: "node-2".into(), to: "drain".into() });
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let status = second.run(&["status"]).await;
+    assert!(status.out.contains("node-2: drained, since when and by whom is not known"), "{}", status.out);
+}

@@ -1,0 +1,354 @@
+//! Everything that can keep a swarm from answering, or from more than that: verb and console tell the states apart, and say what
+//! to do. The tables of `docs/troubleshooting.md` are what they really say.
+
+use std::fmt::Write as _;
+
+use pinnace_core::world::Degradation;
+use pinnace_tui::clusters::ClusterId;
+use swarm_sim::Engine;
+
+use crate::formats::docs::block;
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+/// What stands between the operator and the swarm.
+#[derive(Clone)]
+enum Trouble {
+    /// The connection fails with this error of the operating system.
+    Connect(i32),
+    /// Something else answers every call.
+    Answer(u16, &'static str),
+    /// The engine answers the ping, and all other calls like this.
+    AfterPing(u16, &'static str),
+    /// The engine is of this release.
+    Release(&'static str),
+    /// The swarm itself.
+    Swarm(Fault),
+}
+
+/// The states: name, trouble, a part of the statement, a part of the advice.
+fn states() -> Vec<(&'static str, Trouble, &'static str, &'static str)> {
+    use rustix::io::Errno;
+    let connect = |errno: Errno| Trouble::Connect(errno.raw_os_error());
+    vec![
+        ("Docker is not installed, or the path is wrong", connect(Errno::NOENT), "does not exist", "installed"),
+        ("you may not use the socket", connect(Errno::ACCESS), "you may not use", "join the group"),
+        ("the engine is stopped", connect(Errno::CONNREFUSED), "nothing listens", "systemctl status docker"),
+        ("the host does not answer", connect(Errno::HOSTUNREACH), "No route to host", "firewall"),
+        (
+            "another program listens there",
+            Trouble::Answer(200, "<html>"),
+            "not a Docker Engine",
+            "another program listens",
+        ),
+        (
+            "a web server answers there",
+            Trouble::Answer(404, "<html>"),
+            "not a Docker Engine",
+            "another program listens",
+        ),
+        ("the engine is too old", Trouble::Release("19.03.15"), "is too old", "update the engine"),
+        (
+            "the engine is too new",
+            Trouble::AfterPing(
+                400,
+                r#"{"message":"client version 1.41 is too old. Minimum supported API version is 1.60"}"#,
+            ),
+            "no longer understands",
+            "update pinnace",
+        ),
+        (
+            "a proxy or plugin filters the calls",
+            Trouble::Answer(403, "Forbidden"),
+            "is refused",
+            "allow this call in the proxy",
+        ),
+        ("the engine is in no swarm", Trouble::Swarm(Fault::Inactive), "not in a swarm", "docker swarm init"),
+        ("the engine is a worker", Trouble::Swarm(Fault::Worker), "is a worker", "connect to a manager"),
+        ("the swarm is locked", Trouble::Swarm(Fault::Locked), "is locked", "docker swarm unlock"),
+        (
+            "the leader has just changed",
+            Trouble::Answer(503, r#"{"message":"rpc error: code = Unavailable desc = node lost leader status"}"#),
+            "just lost their leader",
+            "pinnace tries again",
+        ),
+        ("the managers have no majority", Trouble::Swarm(Fault::QuorumLost), "has no leader", "start managers"),
+    ]
+}
+
+/// An operator whose swarm answers until the trouble begins.
+struct Case {
+    operator: Operator,
+    trouble: Trouble,
+    begun: Arc<AtomicBool>,
+}
+
+impl Case {
+    fn new(trouble: Trouble) -> Self {
+        let begun = Arc::new(AtomicBool::new(false));
+        let (is_on, answer) = (Arc::clone(&begun), trouble.clone());
+        let filter = move |call: &Call| match &answer {
+            Trouble::AfterPing(..) if call.path.ends_with("/_ping") => None,
+            Trouble::Answer(status, body) | Trouble::AfterPing(status, body) if is_on.load(Ordering::SeqCst) => {
+                Some((*status, *body))
+            }
+            _ => None,
+        };
+        // Connections that were open break with the host or its engine.
+        let (is_on, breaks) = (Arc::clone(&begun), matches!(trouble, Trouble::Connect(_)));
+        let hook = move |_: &Call, _| if breaks && is_on.load(Ordering::SeqCst) { Act::Cut } else { Act::Pass };
+        let mut operator = Swarm::start().connected("node-1", Box::new(hook), Box::new(filter));
+        if let Trouble::Connect(errno) = trouble {
+            let (wire, is_on) = (Arc::clone(&operator.wire), Arc::clone(&begun));
+            let opener = Arc::new(move |_: &http::Uri| {
+                if is_on.load(Ordering::SeqCst) { Err(io::Error::from_raw_os_error(errno)) } else { wire.connect() }
+            });
+            operator.given.cluster = cluster_at(&operator.wire.swarm.sim, EngineAddress::Memory(opener), false);
+        }
+        Self { operator, trouble, begun }
+    }
+
+    /// Begins the trouble; connections that are open end.
+    fn begin(&self) {
+        self.begun.store(true, Ordering::SeqCst);
+        let sim = &self.operator.wire.swarm.sim;
+        if let Trouble::Release(version) = self.trouble {
+            sim.with(|world| world.engine = Engine::release(version));
+        }
+        let fault = |fault| PlannedFault { after: 0.0, fault };
+        let now = match &self.trouble {
+            Trouble::Swarm(now) => now.clone(),
+            Trouble::Connect(_) | Trouble::Answer(..) | Trouble::AfterPing(..) | Trouble::Release(_) => {
+                Fault::EventsCut
+            }
+        };
+        sim.with_faults(|world, faults| plan_fault(world, faults, fault(now))).unwrap();
+        sim.with_faults(|world, faults| plan_fault(world, faults, fault(Fault::EventsCut))).unwrap();
+    }
+}
+
+/// Returns the text without line breaks and frames, so that a sentence is found in it.
+fn flat(text: &str) -> String {
+    text.split(|c: char| c.is_whitespace() || "│┃║".contains(c))
+        .filter(|word| !word.is_empty())
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_state_is_told_apart_with_what_to_do() {
+    let mut table = "| state | what pinnace says | what to do |\n|---|---|---|\n".to_owned();
+    for (name, trouble, statement, advice) in states() {
+        // From the start: nothing is known of the swarm.
+        let case = Case::new(trouble);
+        case.begin();
+        let said = case.operator.run(&["status"]).await.exit(4);
+        assert!(said.err.contains(statement) && said.err.contains(advice), "{name}: {said:?}");
+        let mut desk = Desk::open(&case.operator, (120, 40));
+        desk.wait(name, 60, |text| flat(text).contains(statement) && flat(text).contains(advice)).await;
+
+        // Later: the last picture stays, with its age.
+        let case = Case::new(case.trouble);
+        let mut desk = Desk::open(&case.operator, (120, 40));
+        desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+        desk.idle(30).await;
+        case.begin();
+        desk.wait(name, 90, |text| {
+            let text = flat(text);
+            text.contains("data is") && text.contains("storefront") && text.contains(statement)
+        })
+        .await;
+
+        let lines: Vec<&str> = said.err.trim().lines().collect();
+        let [error, hint] = lines[..] else { panic!("{name}: {said:?}") };
+        let cell = |text: &str, label: &str| {
+            text.trim()
+                .trim_start_matches(label)
+                .trim()
+                .replace("memory", "unix:///var/run/docker.sock")
+                .replace('|', "\\|")
+        };
+        let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "pinnace:"), cell(hint, "hint:"));
+    }
+    block("docs/troubleshooting.md", "states", &table);
+}
+
+/// Returns what the console knows of a cluster that answers.
+fn degradation(desk: &Desk) -> Option<Degradation> {
+    desk.state().clusters[ClusterId::FIRST].world.degradation()
+}
+
+/// Waits until header and banner say that the cluster answers and has this limit.
+async fn wait_for_limit(desk: &mut Desk, label: &str, seconds: u64) -> Degradation {
+    desk.wait(label, seconds, |text| text.lines().next().is_some_and(|header| header.contains(label))).await;
+    let limit = degradation(desk).unwrap_or_else(|| panic!("{}", desk.text()));
+    let (text, said) = (flat(&desk.text()), limit.describe(0));
+    assert!(text.contains(&said) && !text.contains("data is"), "no {said}:\n{text}");
+    limit
+}
+
+/// Waits until the limit is over. It must not come back.
+async fn wait_for_its_end(desk: &mut Desk, seconds: u64) {
+    let began = Instant::now();
+    while let Some(limit) = degradation(desk) {
+        assert!(began.elapsed() < Duration::from_secs(seconds), "{limit:?}");
+        desk.idle(1).await;
+    }
+    for _ in 0..60 {
+        desk.idle(1).await;
+        assert_eq!(degradation(desk), None, "{}", desk.text());
+    }
+}
+
+/// A leader that lost the other managers serves lists for a while. No event says that it lost them.
+async fn a_leader_is_cut_off() -> Degradation {
+    let swarm = Swarm::start();
+    let others = |to: &str| {
+        for name in ["node-2", "node-3"] {
+            swarm.fault(Fault::Node { name: name.to_owned(), to: to.to_owned() });
+        }
+    };
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.plan("2").await;
+    let mut fleet = Desk::open(&swarm.at("node-1"), (200, 60));
+    fleet.wait("first screen", 10, |text| text.contains("storefront")).await;
+    others("down");
+    let limit = wait_for_limit(&mut desk, "cut off", 13).await;
+    fleet.wait("it beside the cluster too", 13, |text| text.matches("cut off").count() == 2).await;
+    desk.press("s a");
+    desk.wait("why it is not applied", 5, |text| text.matches("accepts no changes").count() >= 2).await;
+
+    let said = operator.run(&["status"]).await.exit(1);
+    assert!(
+        said.out.contains("postgres-n1-a") && said.err.contains("does not reach the managers node-2, node-3"),
+        "{said:?}"
+    );
+    assert!(said.err.contains("ask another manager") && said.err.contains("node-2 (10."), "{said:?}");
+    assert_eq!(operator.run(&["status", "--json"]).await.exit(1).json()["degraded"]["state"], "cut off");
+    let refused = operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--ack"]).await.exit(4);
+    assert!(refused.err.contains("not started") && refused.err.contains("ask another manager"), "{refused:?}");
+    assert!(operator.writes().is_empty(), "nothing is sent that cannot work");
+
+    // It gives up its office, and lists are not answered any more.
+    swarm.fault(Fault::QuorumLost);
+    desk.wait("the end of the answers", 60, |text| {
+        let text = flat(text);
+        text.contains("data is")
+            && text.contains("node-1 does not reach the managers node-2, node-3, and has no leader")
+    })
+    .await;
+    swarm.fault(Fault::QuorumBack);
+    others("up");
+    desk.idle(20).await;
+    desk.wait("its answers", 20, |text| !text.contains("data is")).await;
+    wait_for_its_end(&mut desk, 60).await;
+    limit
+}
+
+/// The managers answer all lists, and no write comes to an end.
+async fn writes_hang() -> Degradation {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.plan("2").await;
+    swarm.fault(Fault::WritesHang { seconds: 20.0, applied_after: None, count: None });
+    desk.idle(30).await;
+    assert_eq!(degradation(&desk), None, "nobody knows it yet");
+    desk.press("s a");
+    let limit = wait_for_limit(&mut desk, "write failed", 60).await;
+    desk.idle(120).await;
+    assert_eq!(degradation(&desk).as_ref(), Some(&limit), "{}", desk.text());
+    swarm.fault(Fault::WritesFine);
+    // Another client's edit arrives as an event.
+    swarm.deploy("shop_a", "app:2");
+    wait_for_its_end(&mut desk, 5).await;
+    limit
+}
+
+async fn answers_take_long() -> Degradation {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+    desk.press("j");
+    swarm.fault(Fault::SlowAnswers { seconds: 4.0 });
+    let limit = wait_for_limit(&mut desk, "slow", 30).await;
+    assert!(limit.describe(0).contains("answers take up to 4 s since"), "{limit:?}");
+    let said = operator.run(&["status"]).await;
+    assert!(said.err.contains("answers take up to 4 s since"), "{said:?}");
+    // Nobody is at the keys, and it is still said for no longer than it lasts.
+    desk.idle(180).await;
+    swarm.fault(Fault::SlowAnswers { seconds: 0.0 });
+    wait_for_its_end(&mut desk, 30).await;
+    limit
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_that_answers_says_what_it_cannot_do() {
+    let mut table = "| state | what pinnace says | what to do |\n|---|---|---|\n".to_owned();
+    for (name, limit) in [
+        ("the leader lost the other managers", a_leader_is_cut_off().await),
+        ("lists are answered, and changes fail", writes_hang().await),
+        ("answers take long", answers_take_long().await),
+    ] {
+        let text = limit.describe(0);
+        let text = ["since ", "sent at "].iter().fold(text, |text, word| match text.split_once(word) {
+            Some((before, _)) => format!("{before}{word}10:42"),
+            None => text,
+        });
+        let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
+    }
+    block("docs/troubleshooting.md", "limits", &table);
+}
+
+#[tokio::test(start_paused = true)]
+async fn answers_that_show_no_service_make_the_picture_no_younger() {
+    let swarm = Swarm::start();
+    let is_lost = Arc::new(AtomicBool::new(false));
+    let lost = Arc::clone(&is_lost);
+    let operator = swarm.filtered("node-1", move |call| {
+        let is_own = call.path.ends_with("/info") || call.path.ends_with("/_ping");
+        (lost.load(Ordering::SeqCst) && !is_own).then_some((503, r#"{"message":"The swarm does not have a leader."}"#))
+    });
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+    is_lost.store(true, Ordering::SeqCst);
+    desk.idle(130).await;
+    assert!(desk.text().contains("data is 2m old") && desk.text().contains("? node-2"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_address_that_leads_to_another_swarm_later_is_refused() {
+    let (first, second) = (Swarm::start(), Swarm::of(&format!("seed = 7\n{WORLD}")));
+    let target = Arc::new(Mutex::new(Arc::clone(&first.sim)));
+    let sim = Arc::clone(&target);
+    let opener = Arc::new(move |_: &http::Uri| connect(&sim.lock().unwrap(), ServerKind::Engine(None)));
+    let mut operator = first.at("node-1");
+    operator.given.cluster = cluster_at(&first.sim, EngineAddress::Memory(opener), false);
+    let mut desk = Desk::open(&operator, (200, 60));
+    desk.wait("first screen", 10, |text| text.contains("storefront")).await;
+    let shown = desk.services().len();
+    *target.lock().unwrap() = Arc::clone(&second.sim);
+    first.fault(serde_json::from_str(r#"{"kind":"daemon-gone"}"#).unwrap());
+    desk.wait("the refusal", 60, |text| text.contains("belongs to another swarm")).await;
+    assert!(desk.services().len() == shown && !desk.text().contains("removed"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_for_a_cluster_that_does_not_answer_says_so_first() {
+    let swarm = Swarm::start();
+    swarm.deploy("shop_a", "app:nosuch");
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the failure", 60, |text| text.contains("No such image")).await;
+    swarm.fault(Fault::QuorumLost);
+    desk.wait("the end of the answers", 90, |text| text.contains("data is")).await;
+    desk.press("R");
+    desk.idle(30).await;
+    assert!(desk.text().contains("cluster sim does not answer; nothing can be applied now"), "{}", desk.text());
+    desk.press("a");
+    assert!(desk.text().contains("apply: cluster sim does not answer"), "{}", desk.text());
+    swarm.fault(Fault::QuorumBack);
+    desk.wait("the plan", 60, |text| text.contains("plan is up to date") && !text.contains("nothing can be applied"))
+        .await;
+}

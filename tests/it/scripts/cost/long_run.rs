@@ -1,0 +1,44 @@
+//! A console that stays open while much happens: what it keeps is bounded, and it shows what a console shows that was opened
+//! just now.
+
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+/// Returns the number of hours that pass; `PINNACE_HOURS=24` lets a day pass.
+fn hours() -> u64 {
+    std::env::var("PINNACE_HOURS").ok().and_then(|text| text.parse().ok()).unwrap_or(2)
+}
+
+fn node(state: &str) -> Fault {
+    Fault::Node { name: "node-3".to_owned(), to: state.to_owned() }
+}
+
+/// Lets ten minutes pass with a deploy by another client, a node that is lost for a while, and a broken event stream.
+async fn ten_minutes(swarm: &Swarm, desk: &mut Desk, tag: &str) {
+    swarm.deploy("shop_a", &format!("app:{tag}"));
+    desk.idle(120).await;
+    swarm.fault(node("down"));
+    desk.idle(90).await;
+    swarm.fault(node("up"));
+    swarm.fault(Fault::EventsCut);
+    desk.idle(390).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_console_that_is_open_for_hours_neither_grows_nor_goes_stale() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 60));
+    let mut sizes = Vec::new();
+    for hour in 0..hours() {
+        for tag in ["2", "1", "2", "bad", "2", "1"] {
+            ten_minutes(&swarm, &mut desk, tag).await;
+        }
+        sizes.push(desk.size());
+        assert!(hour == 0 || sizes[sizes.len() - 1] < sizes[0] * 11 / 10, "the state grows: {sizes:?}");
+    }
+    let mut fresh = Desk::open(&swarm.at("node-2"), (120, 60));
+    fresh.idle(60).await;
+    desk.idle(1).await;
+    assert_eq!(desk.services(), fresh.services());
+}

@@ -1,0 +1,6 @@
+//! What the console costs, counted.
+
+mod frame_sizes;
+mod long_run;
+mod slow;
+mod work_limits;

@@ -1,0 +1,39 @@
+//! Crashes in figures: what `status` and the console say of a service that ends again and again.
+
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+#[tokio::test(start_paused = true)]
+async fn a_crash_loop_is_counted_for_the_present_image_only() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let crashes = async |name: &str| -> Value {
+        let view = operator.run(&["status", "--json"]).await.json();
+        let services = view["services"].as_array().unwrap().clone();
+        services.into_iter().find(|service| service["name"] == name).unwrap()["crashes"].clone()
+    };
+    // Its tasks live for 11 s, and are replaced half a second later. The engine knows four that ended.
+    let found = crashes("loops").await;
+    assert_eq!((&found["count"], &found["exits"]), (&4.into(), &serde_json::json!([1])), "{found:#}");
+    let every = found["every_seconds"].as_u64().unwrap();
+    assert!((11..=14).contains(&every), "{found:#}");
+    assert_eq!(found["is_complete"], false);
+    let text = found["text"].as_str().unwrap();
+    assert!(text.starts_with("4 crashes in ") && text.ends_with(", exit 1 · at least 4 in the last hour"), "{text}");
+    assert_eq!(crashes("shop_a").await, Value::Null);
+
+    // A console that watches counts on.
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.pass(120_000, |_| ()).await;
+    desk.press("/");
+    desk.type_in("loops");
+    desk.press("enter g g");
+    let text = desk.text();
+    let hour = text.split("at least ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok());
+    assert!(hour.is_some_and(|count| count > 9), "{text}");
+
+    let image = swarm.image("app:1").0;
+    let said = operator.run(&["apply", "loops", "--pin", &image, "--settle", "0", "--ack"]).await;
+    assert_eq!(said.code, Some(0), "{said:?}");
+    assert_eq!(crashes("loops").await, Value::Null, "the present image did not crash");
+}

@@ -1,0 +1,79 @@
+//! The demo clusters through the verbs: they show each kind of finding that a new user should see.
+
+use pinnace_engine::version_manifest::VersionManifestLoader;
+use swarm_sim::{HUB as REGISTRY, demo_world};
+
+use crate::scripts::*;
+
+/// Returns the demo's first cluster with an operator.
+pub(crate) fn demo() -> (Swarm, Operator) {
+    cluster(0, "mgr-1")
+}
+
+fn cluster(nth: usize, manager: &str) -> (Swarm, Operator) {
+    let mut clusters = demo_world(outside()).unwrap();
+    let swarm = Swarm { sim: Sim::start(clusters.remove(nth).world, 1.0) };
+    let mut operator = swarm.at(manager);
+    operator.given.cluster =
+        operator.given.cluster.clone().with_versions(VersionManifestLoader::built_in(&format!("{REGISTRY}/pgedge")));
+    (swarm, operator)
+}
+
+/// Returns the sorted codes of the findings about a group with these pins.
+async fn codes(operator: &Operator, args: &[&str]) -> Vec<String> {
+    let said = operator.run(&[&["check"], args, &["--json"]].concat()).await;
+    let found = said.json();
+    let mut codes: Vec<String> =
+        found["findings"].as_array().unwrap().iter().map(|it| it["code"].as_str().unwrap().to_owned()).collect();
+    codes.sort();
+    codes.dedup();
+    codes
+}
+
+#[tokio::test(start_paused = true)]
+async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
+    let (_swarm, operator) = demo();
+    let pin = |image: &str| format!("n1={REGISTRY}/pgedge/{image}");
+    let (good, extension) = (pin("pgedge-postgres:17.10-spock5.0.10-standard-1"), pin("pg_trickle-ext:0.2.0"));
+    let all: &[(&[&str], &[&str])] = &[
+        (&["ledger", "--pin", &good], &["equals-manifest", "newer-version", "will-be-overwritten"]),
+        (
+            &["ledger", "--pin", &extension],
+            &["differs-from-manifest", "newer-version", "no-command", "will-be-overwritten"],
+        ),
+        (&["ledger"], &["newer-version"]),
+        (&["tickets"], &["newer-build", "newer-version"]),
+        (&["storefront"], &["newer-version"]),
+        (&["shop"], &["base-outdated", "runs-by-tag", "tag-moved"]),
+        (&["backup"], &["digest-gone"]),
+        (&["cron-box"], &[]),
+    ];
+    for (args, wanted) in all {
+        assert_eq!(codes(&operator, args).await, *wanted, "{args:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pin_to_the_image_that_crashes_in_another_database_warns() {
+    let (_swarm, operator) = demo();
+    let pin = format!("{REGISTRY}/pgedge/pgedge-postgres:17.10-spock5.0.10-debug-1");
+    let plan = operator.run(&["plan", "tickets", "--pin", &pin, "--json"]).await.json();
+    let found = plan["findings"].as_array().unwrap().iter().find(|it| it["code"] == "fails-elsewhere");
+    let found = found.unwrap_or_else(|| panic!("{plan}"));
+    assert_eq!(found["severity"], "warning");
+    assert_eq!(found["message"], "17.10-spock5.0.10-debug-1 fails now in n2 of database/storefront");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_pin_to_the_image_before_restarts_the_tasks_that_a_rollback_restarts() {
+    let (_swarm, operator) = cluster(1, "edge-1");
+    let pin = format!("board={REGISTRY}/metrics/board:11.1.0");
+    let mut effects = Vec::new();
+    for args in [&["rollback", "metrics", "--dry-run", "--json"][..], &["plan", "metrics", "--pin", &pin, "--json"]] {
+        let plan = operator.run(args).await.json();
+        let units = plan["units"].as_array().unwrap();
+        let unit = units.iter().find(|unit| unit["service"] == "metrics_board").unwrap_or_else(|| panic!("{plan}"));
+        effects.push((unit["effect"]["restarts"].as_u64(), unit["effect"]["stays"].as_u64()));
+    }
+    assert_eq!(effects, [(Some(2), Some(1)); 2]);
+}

@@ -1,0 +1,8 @@
+//! What pinnace says of services that are in trouble.
+
+mod crashes;
+pub(crate) mod demo_world;
+pub(crate) mod logs;
+mod placement;
+mod trouble;
+mod wording;

@@ -1,0 +1,221 @@
+//! The scheduler's rules: what pinnace computes is what an engine says of its pending tasks, on the simulator and in
+//! the lab; `pinnace why`; and nodes with 32-bit ARM.
+
+use std::collections::BTreeMap;
+
+use pinnace_core::placement_diagnosis::{PendingReason, diagnose};
+use serde_json::json;
+
+use crate::conformance::lay;
+use crate::lab::{self, Lab, Second, limit};
+use crate::scripts::*;
+
+/// Returns a spec for each filter of the scheduler, besides that of the node's availability: number of replicas and
+/// members. The port has to be another one in each spec.
+fn filters(port: u64) -> Vec<(u64, Value)> {
+    let template = |members: Value| json!({ "TaskTemplate": members });
+    let placed = |placement: Value| template(json!({ "Placement": placement }));
+    let port = json!({ "TargetPort": 80, "PublishedPort": port, "PublishMode": "host" });
+    vec![
+        (1, template(json!({ "Resources": { "Reservations": { "NanoCPUs": 1_000_000_000_000_u64 } } }))),
+        (1, template(json!({ "LogDriver": { "Name": "nosuchlog" } }))),
+        (4, placed(json!({ "Constraints": ["node.hostname==node-2"] }))),
+        (1, placed(json!({ "Platforms": [{ "Architecture": "arm64", "OS": "linux" }] }))),
+        (4, json!({ "EndpointSpec": { "Ports": [port] } })),
+        (4, placed(json!({ "MaxReplicas": 1 }))),
+    ]
+}
+
+/// Returns specs of which at least one task can never start: each filter in each form, and every pair of filters.
+fn stuck() -> Vec<(u64, Value)> {
+    let template = |members: Value| json!({ "TaskTemplate": members });
+    let constraint = |text: &str| template(json!({ "Placement": { "Constraints": [text] } }));
+    let reserved = |resources: Value| template(json!({ "Resources": { "Reservations": resources } }));
+    let gpu = json!({ "GenericResources": [{ "DiscreteResourceSpec": { "Kind": "gpu", "Value": 1 } }] });
+    let mut all = vec![
+        (1, constraint("node.platform.arch==amd64")),
+        (1, constraint("node.nonsense!=1")),
+        (1, constraint("node.labels.nowhere==1")),
+        (1, reserved(json!({ "MemoryBytes": 1_u64 << 50 }))),
+        (1, reserved(gpu)),
+        (1, template(json!({ "Placement": { "Platforms": [{ "Architecture": "AMD64", "OS": "linux" }] } }))),
+    ];
+    // The tasks of a constraint alone run where it is satisfied.
+    let alone = filters(28_473).into_iter().enumerate().filter(|(at, _)| *at != 2);
+    all.extend(alone.map(|(_, one)| one));
+    let count = filters(0).len();
+    for (one, other) in (0..count).flat_map(|one| (one + 1..count).map(move |other| (one, other))) {
+        let specs = filters(28_500 + all.len() as u64);
+        let (mut replicas, mut members) = specs[one].clone();
+        replicas = replicas.max(specs[other].0);
+        lay(&mut members, specs[other].1.clone());
+        all.push((replicas, members));
+    }
+    all
+}
+
+fn spec(name: &str, image: &str, (replicas, members): (u64, Value)) -> Value {
+    let mut spec = json!({ "Name": name, "Mode": { "Replicated": { "Replicas": replicas } } });
+    lay(&mut spec, members);
+    lay(&mut spec, json!({ "TaskTemplate": { "ContainerSpec": { "Image": image } } }));
+    spec
+}
+
+/// Waits until the engine has explained each of `count` services, and its reasons are the computed ones.
+async fn agree(cluster: &Cluster, prefix: &str, count: usize, part: &str) {
+    let since = Instant::now();
+    loop {
+        let world = cluster.world().await.unwrap();
+        let services = world.services.values().filter(|service| service.name.starts_with(prefix));
+        let found: BTreeMap<&str, Vec<PendingReason>> =
+            services.map(|service| (service.name.as_str(), diagnose(&world, service).pending)).collect();
+        let is_same = |reason: &PendingReason| reason.engine.contains(part) && !reason.is_contradicted();
+        let wrong: Vec<_> =
+            found.iter().filter(|(_, reasons)| reasons.is_empty() || !reasons.iter().all(is_same)).collect();
+        if found.len() == count && wrong.is_empty() {
+            return;
+        }
+        assert!(since.elapsed() < limit(60), "{} of {count} services, {wrong:#?}", found.len());
+        tokio::time::sleep(Duration::from_millis(500)).await;
+    }
+}
+
+/// Posts a body to a simulated engine.
+async fn post(swarm: &Swarm, path: &str, query: &[(&str, String)], body: &Value) {
+    let asked = HttpRequest {
+        method: Method::POST,
+        path: path.to_owned(),
+        parts: path.split('/').skip(1).map(str::to_owned).collect(),
+        query: query.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect(),
+        headers: HeaderMap::new(),
+        body: body.to_string().into(),
+    };
+    let answer = answer_as_engine(Arc::clone(&swarm.sim), Some("node-1"), asked).await.unwrap();
+    assert!(answer.status().is_success(), "{path}: {}", answer.status());
+}
+
+/// Returns the request that pauses a node: its path, its version and its body.
+fn paused(node: &Value) -> (String, String, Value) {
+    let mut spec = node["Spec"].clone();
+    spec["Availability"] = json!("pause");
+    (format!("/nodes/{}/update", node["ID"].as_str().unwrap()), node["Version"]["Index"].to_string(), spec)
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_simulator_says_what_is_computed() {
+    let swarm = Swarm::start();
+    let stuck = stuck();
+    let count = stuck.len();
+    for (nth, one) in stuck.into_iter().enumerate() {
+        post(&swarm, "/services/create", &[], &spec(&format!("stuck-{nth}"), &swarm.image("app:1").0, one)).await;
+    }
+    let cluster = swarm.at("node-1").given.cluster;
+    agree(&cluster, "stuck-", count, "").await;
+    let (_, node) = swarm.ask("node-1", Method::GET, "/nodes/node-3", &[]).await;
+    let (path, version, body) = paused(&serde_json::from_str(&node).unwrap());
+    post(&swarm, &path, &[("version", version)], &body).await;
+    agree(&cluster, "stuck-", count, "1 node not available for new tasks").await;
+}
+
+/// In a lab of its own: a node that takes no tasks would disturb all other tests.
+#[tokio::test]
+async fn a_real_engine_says_what_is_computed() {
+    let Some(_) = Lab::get() else { return };
+    let second = Second::up("placement");
+    let lab = &second.lab;
+    let image = lab.push("placement/app:1", "sleep", &[]);
+    let (engine, prefix) = (lab.engine(1), lab::name("stuck"));
+    let stuck = stuck();
+    let count = stuck.len();
+    for (nth, one) in stuck.into_iter().enumerate() {
+        engine.post("/services/create", &spec(&format!("{prefix}-{nth}"), &image.pinned(), one).to_string());
+    }
+    let given = pinnace_engine::docker::EndpointInputs {
+        host_flag: Some(format!("unix://{}", lab.socket(1).display())),
+        ..Default::default()
+    };
+    let cluster = Cluster::new(Docker::new(given.endpoint().unwrap(), true).unwrap(), CredentialStore::default());
+    agree(&cluster, &prefix, count, "").await;
+    let (path, version, body) = paused(&engine.get("/nodes/node-3"));
+    engine.post(&format!("{path}?version={version}"), &body.to_string());
+    agree(&cluster, &prefix, count, "1 node not available for new tasks").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_verb_explains_pending_tasks_and_what_it_cannot_know() {
+    let swarm = Swarm::start();
+    let image = swarm.image("app:1").0;
+    let stack = json!({ "Labels": { "com.docker.stack.namespace": "shop" } });
+    for (name, members) in [
+        ("shop_big", json!({ "TaskTemplate": { "Resources": { "Reservations": { "MemoryBytes": 1_u64 << 50 } } } })),
+        (
+            "shop_data",
+            json!({ "TaskTemplate": { "ContainerSpec": {
+                "Mounts": [{ "Type": "cluster", "Source": "pgdata", "Target": "/data" }] } } }),
+        ),
+    ] {
+        let mut spec = spec(name, &image, (1, members));
+        lay(&mut spec, stack.clone());
+        post(&swarm, "/services/create", &[], &spec).await;
+    }
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    let operator = swarm.at("node-1");
+    let said = operator.run(&["why", "shop_big"]).await;
+    assert_eq!(said.code, Some(1), "{said:?}");
+    for part in [
+        "shop_big: 1 task pending: no suitable node (insufficient resources on 3 nodes)",
+        "1048576 GiB memory",
+        "✖ 10",
+        "WHAT WOULD HELP",
+        "docker service update --reserve-memory SIZE shop_big",
+    ] {
+        assert!(said.out.contains(part), "{part}: {}", said.out);
+    }
+    assert!(!said.out.contains("note:"), "{}", said.out);
+    // Of a group, the services with pending tasks; nothing says which nodes can mount a cluster volume.
+    let said = operator.run(&["why", "stack/shop", "--json"]).await;
+    let view = said.json();
+    let services = view["services"].as_array().unwrap();
+    let names: Vec<_> = services.iter().map(|service| service["name"].as_str().unwrap()).collect();
+    assert_eq!((said.code, names), (Some(1), vec!["shop_big", "shop_data"]));
+    let nodes = services[1]["nodes"].as_array().unwrap();
+    assert!(nodes.len() == 3 && nodes.iter().all(|node| node["verdict"] == "unknown"), "{view:#}");
+    assert!(services[1]["notes"][0].as_str().unwrap().contains("pgdata: which nodes can mount it is not known"));
+    for (target, code, words) in [
+        ("shop_a", 0, "shop_a: no task waits for a node (ok)"),
+        ("storefront", 0, "database/storefront: no task waits for a node"),
+        ("nothing", 2, ""),
+    ] {
+        let said = operator.run(&["why", target]).await;
+        assert_eq!((said.code, said.out.trim()), (Some(code), words), "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn boards_with_32_bit_arm_are_updated() {
+    let swarm = Swarm::of(include_str!("arm.toml"));
+    let operator = swarm.at("mgr-1");
+    let (_, new) = swarm.image("edge/agent:1.1.0");
+    let tag = "r.example:5000/edge/agent";
+    let pins = [format!("seven={tag}:1.1.0"), format!("six={tag}:1.1.0")];
+    let said = operator.run(&["apply", "edge", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0"]).await;
+    assert_eq!(said.code, Some(0), "{said:?}");
+    let running = swarm.tasks(&["edge_seven", "edge_six"]).await;
+    assert!(running.len() == 2 && running.iter().all(|(.., image)| *image == new), "{running:?}");
+    let spec: Value = serde_json::from_str(&swarm.spec("edge_six").await).unwrap();
+    let platforms = &spec["TaskTemplate"]["Placement"]["Platforms"];
+    assert_eq!(*platforms, json!([{ "Architecture": "amd64", "OS": "linux" }, { "OS": "linux" }]));
+
+    let findings = async |pin: String| -> Vec<String> {
+        let said = operator.run(&["plan", "edge", "--pin", &pin, "--json"]).await;
+        let findings = said.json()["findings"].as_array().unwrap().clone();
+        let platforms = findings.into_iter().filter(|finding| finding["code"] == "platform-missing");
+        platforms.map(|finding| format!("{} {}", finding["severity"], finding["message"])).collect()
+    };
+    assert_eq!(findings(format!("seven={tag}:1.2.0")).await, [""; 0]);
+    let older = findings(format!("six={tag}:1.2.0")).await;
+    assert!(older.len() == 1 && older[0].starts_with("\"warning\"") && older[0].contains("pi-6 (armv6l)"), "{older:?}");
+    // Without the architecture the engine no longer keeps the task off the manager.
+    let stray = findings(format!("any={tag}:boards")).await;
+    assert!(stray.len() == 1 && stray[0].starts_with("\"warning\"") && stray[0].contains("mgr-1"), "{stray:?}");
+}

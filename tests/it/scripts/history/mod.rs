@@ -1,0 +1,10 @@
+//! The journal, and what is known of the past.
+
+mod drift;
+mod events;
+mod history_events;
+mod journal;
+pub(crate) mod journal_faults;
+mod run_evidence;
+mod service_events;
+mod unreadable_records;

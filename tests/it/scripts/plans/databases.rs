@@ -1,0 +1,216 @@
+//! Plans for databases: shared data directories, members and roles.
+
+use std::sync::atomic::AtomicUsize;
+
+use serde_json::json;
+
+use crate::scripts::keys::Desk;
+use crate::scripts::rollouts::{desk_at, meddle};
+use crate::scripts::*;
+
+/// Returns a swarm with these services and the images `postgres:16.3`, `16.4`, `16.5` (which crashes), `mongo:6.0.1`,
+/// `7.0.1` and `app:1`, `2`.
+fn swarm(services: &str) -> Swarm {
+    let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
+    text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
+    let images = ["postgres:16.3", "postgres:16.4", "mongo:6.0.1", "mongo:7.0.1", "app:1", "app:2"];
+    text.extend(images.map(|image| format!("[[image]]\nref = '{HUB}/{image}'\n")));
+    Swarm::of(&format!("{text}[[image]]\nref = '{HUB}/postgres:16.5'\nbehaviour = 'exit-after:2:1'\n{services}"))
+}
+
+/// Returns the service `db` on one node, with its data in a volume and this update order.
+fn database(source: &str, order: &str) -> String {
+    format!(
+        "[[service]]\nname = 'db'\nimage = '{HUB}/postgres:16.3'\npinned = true\non_node = 'node-1'\n\
+         [service.spec.UpdateConfig]\nParallelism = 1\nFailureAction = 'pause'\nOrder = '{order}'\n\
+         [[service.spec.TaskTemplate.ContainerSpec.Mounts]]\nType = 'volume'\nSource = '{source}'\n\
+         Target = '/var/lib/postgresql/data'\n"
+    )
+}
+
+/// Watches `db` from now on; returns the most tasks that ran at once.
+fn most_servers(swarm: &Swarm) -> Arc<AtomicUsize> {
+    let (swarm, most) = (swarm.clone(), Arc::new(AtomicUsize::new(0)));
+    let seen = Arc::clone(&most);
+    tokio::spawn(async move {
+        loop {
+            let (_, body) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", r#"{"service":["db"]}"#)]).await;
+            let tasks: Vec<Value> = serde_json::from_str(&body).unwrap();
+            seen.fetch_max(tasks.iter().filter(|task| task["Status"]["State"] == "running").count(), Ordering::SeqCst);
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    });
+    most
+}
+
+async fn order(swarm: &Swarm) -> Value {
+    serde_json::from_str::<Value>(&swarm.spec("db").await).unwrap()["UpdateConfig"]["Order"].take()
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_plan_replaces_a_database_start_first() {
+    let pin = format!("{HUB}/postgres:16.3");
+    for (source, is_shared) in [("data", true), ("data-{{.Task.Slot}}", true), ("data-{{.Task.ID}}", false)] {
+        let swarm = swarm(&database(source, "stop-first"));
+        let (operator, newer) = (swarm.at("node-1"), swarm.image("postgres:16.4").1);
+        meddle(&swarm, "db", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(newer));
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        meddle(&swarm, "db", |spec| spec["UpdateConfig"]["Order"] = json!("start-first"));
+        for verb in [&["apply", "db", "--pin", &pin][..], &["redeploy", "db"], &["rollback", "db"]] {
+            let said = operator.run(&[verb, &["--ack", "--settle", "0"]].concat()).await.exit(i32::from(is_shared));
+            assert_eq!(said.out.contains("error database-start-first"), is_shared, "{}", said.out);
+            assert_eq!(said.out.contains("`--stop-first`"), is_shared, "{}", said.out);
+            if !is_shared {
+                break;
+            }
+        }
+        assert_eq!(operator.writes().is_empty(), is_shared);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_first_holds_on_every_way_back() {
+    let swarm = swarm(&database("data", "start-first"));
+    let (operator, most) = (swarm.at("node-1"), most_servers(&swarm));
+    let (bad, old) = (format!("{HUB}/postgres:16.5"), swarm.image("postgres:16.3").1);
+    let failed = operator.run(&["apply", "db", "--pin", &bad, "--stop-first", "--json"]).await.exit(1).json();
+    assert_eq!(failed["outcome"], "failed", "{failed:#}");
+    assert_eq!((&swarm.tasks(&["db"]).await[0].2, order(&swarm).await), (&old, json!("stop-first")));
+    assert_eq!(most.load(Ordering::SeqCst), 1);
+
+    let swarm = self::swarm(&database("data", "start-first"));
+    let (operator, most) = (swarm.at("node-1"), most_servers(&swarm));
+    let good = format!("{HUB}/postgres:16.4");
+    operator.run(&["apply", "db", "--pin", &good, "--stop-first", "--settle", "0"]).await.exit(0);
+    operator.run(&["rollback", "db", "--settle", "0"]).await.exit(0);
+    assert_eq!((&swarm.tasks(&["db"]).await[0].2, order(&swarm).await), (&old, json!("stop-first")));
+    assert_eq!(most.load(Ordering::SeqCst), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_offers_stop_first_and_the_override() {
+    for (key, chosen, order_after, reason) in [
+        ("U", "· stop-first", "stop-first", ""),
+        ("O", "overrides an error", "start-first", "allowed database-start-first"),
+    ] {
+        let swarm = swarm(&database("data", "start-first"));
+        let operator = swarm.at("node-1");
+        let mut desk = Desk::open(&operator, (80, 24));
+        desk_at(&mut desk, "db").await;
+        desk.press("d");
+        let offers = |text: &str| text.contains("U set stop-first") && text.contains("O override");
+        desk.wait("the blocked plan", 10, |text| text.contains("errors block 1 unit") && offers(text)).await;
+        desk.press(key);
+        desk.wait("the choice", 10, |text| text.contains(chosen)).await;
+        desk.press("a");
+        desk.wait("the outcome", 60, |text| text.contains("Done.")).await;
+        assert_eq!(order(&swarm).await, order_after);
+        let history = operator.run(&["history", "db", "--json"]).await.exit(0).json();
+        assert_eq!(history["changes"][0]["reason"].as_str().unwrap_or_default(), reason);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_guess_is_overridden_on_the_record_and_a_proof_is_not() {
+    let swarm = swarm(&database("data", "stop-first"));
+    let operator = swarm.at("node-1");
+    let refused = operator.run(&["scale", "db=2", "--ack"]).await.exit(1);
+    assert!(refused.out.contains("`--allow database-replicas`"), "{}", refused.out);
+    operator.run(&["scale", "db=2", "--allow", "image-not-found"]).await.exit(2);
+    operator.run(&["scale", "db=2", "--allow", "major-jump"]).await.exit(1);
+    let file = operator.home().join("two.plan");
+    let file = file.to_str().unwrap();
+    operator.run(&["scale", "db=2", "--allow", "database-replicas", "--out", file]).await.exit(0);
+    operator.run(&["apply", file, "--reason", "it locks", "--settle", "0"]).await.exit(0);
+    assert_eq!(swarm.tasks(&["db"]).await.len(), 2);
+    let history = operator.run(&["history", "db", "--json"]).await.exit(0).json();
+    assert_eq!(history["changes"][0]["reason"], "allowed database-replicas; it locks");
+
+    let operator = Swarm::start().at("node-1");
+    let refused = operator.run(&["scale", "postgres-n1-a=2", "--allow", "database-replicas", "--ack"]).await.exit(1);
+    assert!(!refused.out.contains("--allow"), "{}", refused.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_volume_for_each_slot_is_not_shared_by_replicas() {
+    let swarm = swarm(&database("data-{{.Task.Slot}}", "stop-first"));
+    swarm.at("node-1").run(&["scale", "db=3", "--settle", "0"]).await.exit(0);
+    assert_eq!(swarm.tasks(&["db"]).await.len(), 3);
+}
+
+/// Returns the stack `pg`: three members with these role labels, and an application between them by name.
+fn members(roles: [&str; 3], more: &str) -> Swarm {
+    let member = |(name, role): (&str, &str)| {
+        let label = if role.is_empty() { String::new() } else { format!("labels = {{ 'pinnace.role' = '{role}' }}\n") };
+        format!(
+            "[[service]]\nname = 'pg_{name}'\nstack = 'pg'\nimage = '{HUB}/postgres:16.3'\npinned = true\n{label}{more}"
+        )
+    };
+    let members: String = ["a", "c", "d"].into_iter().zip(roles).map(member).collect();
+    swarm(&format!("{members}[[service]]\nname = 'pg_b'\nstack = 'pg'\nimage = '{HUB}/app:1'\npinned = true\n"))
+}
+
+#[tokio::test(start_paused = true)]
+async fn members_of_a_database_in_a_stack_go_by_role_and_not_unasked() {
+    let pins = ["a", "c", "d"].map(|name| format!("--pin={name}={HUB}/postgres:16.4"));
+    let app = format!("--pin=b={HUB}/app:2");
+    let apply = ["apply", "pg", &pins[0], &pins[1], &pins[2], &app, "--settle", "0"];
+    let check =
+        "[service.spec.TaskTemplate.ContainerSpec.Healthcheck]\nTest = ['CMD', 'true']\nInterval = 1000000000\n";
+    for (roles, more, wanted) in [
+        (["", "", ""], "", ["pg_a", "pg_b", "pg_c", "pg_d"]),
+        (["primary", "", "replica"], check, ["pg_d", "pg_b", "pg_c", "pg_a"]),
+    ] {
+        let swarm = members(roles, more);
+        let operator = swarm.at("node-1");
+        let refused = operator.run(&apply).await.exit(3);
+        assert!(refused.out.contains("warning roles-unknown") && refused.err.contains("`--step`"), "{refused:?}");
+        assert_eq!(refused.out.contains("they have no health check"), more.is_empty(), "{}", refused.out);
+        assert!(operator.writes().is_empty());
+        let paused = operator.run(&[&apply[..], &["--ack", "--step", "--json"]].concat()).await.exit(5).json();
+        let units = paused["plan"]["units"].as_array().unwrap().iter();
+        assert_eq!(units.map(|unit| unit["service"].as_str().unwrap()).collect::<Vec<_>>(), wanted);
+        assert_eq!(operator.calls().iter().filter(|call| call.landed()).count(), 1);
+    }
+    // One member beside an application is an ordinary update.
+    members(["", "", ""], "").at("node-1").run(&["apply", "pg", &pins[0], &app, "--settle", "0"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_console_pauses_after_each_member() {
+    let operator = members(["primary", "replica", "replica"], "").at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the first screen", 10, |text| text.contains("stack")).await;
+    desk.press("g g d");
+    let is_ready = |text: &str| text.contains("pauses after each unit") && text.contains("1 warning to acknowledge");
+    desk.wait("the plan", 10, is_ready).await;
+    desk.press("w a");
+    desk.wait("the pause", 60, |text| text.contains("1 of 4 units is done. Continue with the next?")).await;
+    assert_eq!(operator.calls().iter().filter(|call| call.landed()).count(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order() {
+    let stack = format!(
+        "[[image]]\nref = '{HUB}/app:bad'\nbehaviour = 'exit:1'\n\
+         [[service]]\nname = 'm_db'\nstack = 'm'\nimage = '{HUB}/mongo:6.0.1'\npinned = true\n\
+         [[service]]\nname = 'm_web'\nstack = 'm'\nimage = '{HUB}/app:1'\npinned = true\n"
+    );
+    let pins = [format!("--pin=db={HUB}/mongo:7.0.1"), format!("--pin=web={HUB}/app:bad")];
+    let apply = ["apply", "m", &pins[0], &pins[1], "--ack", "--settle", "1"];
+    let failing = swarm(&stack);
+    let said = failing.at("node-1").run(&apply).await.exit(5);
+    assert!(said.out.contains("because the image before may not read the data"), "{}", said.out);
+    assert_eq!(failing.tasks(&["m_db"]).await[0].2, failing.image("mongo:7.0.1").1);
+
+    let paused = swarm(&stack);
+    let operator = paused.at("node-1");
+    operator.run(&[&apply[..], &["--step"]].concat()).await.exit(5);
+    let history = operator.run(&["history", "m", "--json"]).await.exit(0).json();
+    let change = history["changes"][0]["id"].as_str().unwrap();
+    assert!(operator.run(&["resume", change]).await.exit(3).out.contains("may not read the data"));
+    assert!(operator.run(&["resume", change, "--roll-back"]).await.exit(3).err.contains("`--ack`"));
+    assert_eq!(paused.tasks(&["m_db"]).await[0].2, paused.image("mongo:7.0.1").1);
+    operator.run(&["resume", change, "--roll-back", "--ack", "--settle", "1"]).await.exit(0);
+    assert_eq!(paused.tasks(&["m_db"]).await[0].2, paused.image("mongo:6.0.1").1);
+}

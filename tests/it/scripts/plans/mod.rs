@@ -1,0 +1,10 @@
+//! What plans contain, and when they are refused.
+
+mod custom_images;
+mod databases;
+mod other_edits;
+mod permanent;
+mod plan_options;
+mod saved_plans;
+mod stale_plans;
+mod versions;

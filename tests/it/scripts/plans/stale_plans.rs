@@ -1,0 +1,77 @@
+//! Plans that were overtaken between their making and their claim.
+
+use pinnace_core::change::{ExecutionPolicy, OnFailure};
+use pinnace_core::pins::{PinScope, set};
+use pinnace_core::plan::{Goal, Plan, PlanOptions};
+use pinnace_core::registry::Facts;
+use pinnace_core::selector;
+use pinnace_engine::execute::{
+    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute, new_change,
+};
+use tokio::sync::mpsc;
+
+use crate::scripts::*;
+
+async fn planned(operator: &Operator, service: &str) -> Plan {
+    let cluster = &operator.given.cluster;
+    let mut world = cluster.world().await.unwrap();
+    let group = selector::group(&world, "shop").unwrap();
+    let text = set("", &PinScope::Service(service.to_owned()), &format!("{HUB}/app:2"));
+    let goal = Goal::Pins { group, text, set: std::collections::BTreeSet::new() };
+    cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut Facts::default()).await.unwrap().plan
+}
+
+async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOutcome, StartRefusal> {
+    let options = ExecuteOptions {
+        mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },
+        settle: Duration::ZERO,
+        stuck: Duration::from_secs(60),
+        by: "second".into(),
+        why: String::new(),
+    };
+    let (_orders, inbox) = mpsc::unbounded_channel();
+    let (events, _told) = mpsc::unbounded_channel();
+    let start = ExecutionStart::New { plan: Box::new(plan), change: new_change() };
+    execute(operator.given.cluster.clone(), start, options, ChangeChannels { orders: inbox, events }).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_that_another_change_overtook_is_stale() {
+    for service in ["a", "b"] {
+        let swarm = Swarm::start();
+        let first =
+            swarm.behind(
+                "node-1",
+                |call, when| {
+                    if call.what() == "claim" && when == When::After { Act::Kill } else { Act::Pass }
+                },
+            );
+        let pin = format!("a={HUB}/app:2");
+        assert_eq!(first.run(&["apply", "shop", "--pin", &pin, "--settle", "0"]).await.code, None);
+        let second = swarm.at("node-2");
+        let plan = planned(&second, service).await;
+        assert_eq!((plan.parent, plan.active().count()), (1, 1), "{plan:?}");
+
+        let third = swarm.at("node-3");
+        let changes = third.run(&["history", "shop", "--json"]).await.exit(0).json();
+        let change = changes["changes"][0]["id"].as_str().unwrap().to_owned();
+        third.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
+        let refused = carried_out(&second, plan).await;
+        let Err(StartRefusal::Stale { moved: told }) = &refused else { panic!("{service}: {refused:?}") };
+        assert!(told.ends_with(" changed the group's pins meanwhile"), "{service}: {told}");
+        assert!(second.writes().is_empty());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_plan_that_another_client_carried_out_is_stale() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    let plan = planned(&operator, "a").await;
+    let (_, target) = swarm.image("app:2");
+    swarm.deploy("shop_a", target.strip_prefix(&format!("{HUB}/")).unwrap());
+    let refused = carried_out(&operator, plan).await;
+    let Err(StartRefusal::Stale { moved }) = &refused else { panic!("{refused:?}") };
+    assert!(moved.contains(&format!("shop_a runs {target} now")), "{moved}");
+    assert!(operator.writes().is_empty());
+}

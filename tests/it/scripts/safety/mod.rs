@@ -1,0 +1,6 @@
+//! Guards, and slips of the hand.
+
+mod guards;
+mod protected;
+mod read_only;
+mod slips;

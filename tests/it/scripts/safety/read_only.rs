@@ -1,0 +1,318 @@
+//! Read-only mode: whatever an operator runs or presses, no changing call leaves the process, and no file is written
+//! unasked.
+
+use std::process::Command;
+
+use pinnace_tui::action::{Action, KeyContext};
+use pinnace_tui::config::Keymap;
+use pinnace_tui::screens::actions;
+
+use crate::scripts::changes::nodes::with_lost_worker;
+use crate::scripts::keys::Desk;
+use crate::scripts::*;
+
+/// Returns the files that an operator's program wrote, without those that a key asked for: copied texts and saved logs.
+fn files(operator: &Operator) -> Vec<std::path::PathBuf> {
+    let mut folders = vec![operator.given.state.clone()];
+    let mut files = Vec::new();
+    while let Some(folder) = folders.pop() {
+        let entries = std::fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+        let (inner, own): (Vec<_>, Vec<_>) = entries.partition(|path| path.is_dir());
+        folders.extend(inner);
+        files.extend(own);
+    }
+    files.retain(|path| !path.ends_with("copied.txt") && !path.parent().is_some_and(|folder| folder.ends_with("logs")));
+    files
+}
+
+/// Every verb that reaches a swarm, so that it would change something if it could.
+const VERBS: &[&[&str]] = &[
+    &["status"],
+    &["why", "shop_a"],
+    &["logs", "shop_a"],
+    &["pins"],
+    &["check", "shop"],
+    &["plan", "shop", "--pin", "a=r.example:5000/app:2"],
+    &["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack"],
+    &["rollback", "shop", "--ack"],
+    &["redeploy", "shop", "--ack"],
+    &["node", "drain", "node-3", "--ack"],
+    &["node", "demote", "node-3", "--ack"],
+    &["scale", "shop_a=3", "--ack"],
+    &["resume"],
+    &["record"],
+    &["journal", "check"],
+    &["events"],
+    &["history"],
+    &["where", "r.example:5000/app:1"],
+];
+
+/// The verbs that reach no swarm.
+const WITHOUT_SWARM: [&str; 9] =
+    ["console", "demo", "replay", "inspect", "config", "keys", "completions", "man", "sim"];
+
+/// An operator who may only read, or one who may write.
+fn operator(swarm: &Swarm, read_only: bool) -> Operator {
+    let mut operator = swarm.at("node-1");
+    let wire = Arc::clone(&operator.wire);
+    let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| wire.connect()));
+    operator.given.cluster = cluster_at(&swarm.sim, host, read_only);
+    operator
+}
+
+/// Returns the changing calls, with heartbeats of the journal.
+fn changes(operator: &Operator) -> Vec<String> {
+    operator
+        .calls()
+        .iter()
+        .filter(|call| call.is_write())
+        .map(|call| format!("{} {}", call.method, call.path))
+        .collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_verb_changes_anything() {
+    let help = Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("--help").output().unwrap();
+    let help = String::from_utf8(help.stdout).unwrap();
+    let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+    for verb in listed.filter_map(|line| line.split_whitespace().next()).filter(|verb| *verb != "help") {
+        let is_tried = VERBS.iter().any(|args| args[0] == verb);
+        assert!(is_tried || WITHOUT_SWARM.contains(&verb), "{verb} is not tried in read-only mode");
+    }
+    let swarm = Swarm::start();
+    for args in VERBS {
+        let reader = operator(&swarm, true);
+        let said = reader.run(args).await;
+        assert_eq!(changes(&reader), Vec::<String>::new(), "{said:?}");
+        assert_eq!(files(&reader), Vec::<std::path::PathBuf>::new(), "{said:?}");
+    }
+}
+
+/// Verbs that change something, with those that make it possible. `CHANGE` is the id of the newest change of `shop`, `FILE` a
+/// file for a plan.
+const CHANGING: &[(&[&str], &[&str])] = &[
+    (&[], &["apply", "shop", "--pin", "a=r.example:5000/app:2"]),
+    (&["plan", "shop", "--pin", "a=r.example:5000/app:2", "--out", "FILE"], &["apply", "FILE"]),
+    (&["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack", "--settle", "0"], &["rollback", "shop"]),
+    (&[], &["redeploy", "shop"]),
+    (&[], &["scale", "shop_a=3"]),
+    (&[], &["node", "drain", "node-3"]),
+    (&[], &["node", "pause", "node-3"]),
+    (&["node", "pause", "node-3", "--ack"], &["node", "activate", "node-3"]),
+    (&[], &["node", "demote", "node-3"]),
+    (&["node", "demote", "node-3", "--ack"], &["node", "promote", "node-3"]),
+    (&[], &["node", "rm", "node-4"]),
+    (STEP, &["resume", "CHANGE", "--continue"]),
+    (STEP, &["resume", "CHANGE", "--roll-back"]),
+    (STEP, &["resume", "CHANGE", "--keep"]),
+];
+
+/// Leaves a change unfinished after its first unit.
+const STEP: &[&str] = &[
+    "apply",
+    "shop",
+    "--pin",
+    "a=r.example:5000/app:2",
+    "--pin",
+    "b=r.example:5000/app:2",
+    "--ack",
+    "--settle",
+    "0",
+    "--step",
+];
+
+#[tokio::test(start_paused = true)]
+async fn every_changing_verb_changes_something_and_nothing_in_read_only_mode() {
+    for (before, args) in CHANGING {
+        let swarm = with_lost_worker().await;
+        let writer = operator(&swarm, false);
+        let file = writer.home().join("plan.json").display().to_string();
+        let words = |args: &[&str], change: &str| -> Vec<String> {
+            args.iter().map(|word| word.replace("FILE", &file).replace("CHANGE", change)).collect()
+        };
+        let run = async |operator: &Operator, words: &[String]| {
+            operator.run(&words.iter().map(String::as_str).collect::<Vec<_>>()).await
+        };
+        if !before.is_empty() {
+            run(&writer, &words(before, "")).await;
+        }
+        let history = writer.run(&["history", "shop", "--json"]).await.exit(0).json();
+        let change = history["changes"][0]["id"].as_str().unwrap_or_default().to_owned();
+        let args = [words(args, &change), vec!["--ack".to_owned(), "--settle".to_owned(), "0".to_owned()]].concat();
+        let reader = operator(&swarm, true);
+        let said = run(&reader, &args).await;
+        assert_eq!(changes(&reader), Vec::<String>::new(), "{said:?}");
+        let done = changes(&writer).len();
+        let said = run(&writer, &args).await;
+        assert!(changes(&writer).len() > done, "it changes nothing where it may: {said:?}");
+    }
+}
+
+/// Tries to record the deploy of another client, and to repair a journal whose newest record is lost.
+#[tokio::test(start_paused = true)]
+async fn the_journal_is_not_written_in_read_only_mode() {
+    let swarm = Swarm::start();
+    let writer = operator(&swarm, false);
+    swarm.deploy("whole", "app:2");
+    tokio::time::sleep(Duration::from_secs(300)).await;
+    let reader = operator(&swarm, true);
+    let said = reader.run(&["record"]).await;
+    assert_eq!(changes(&reader), Vec::<String>::new(), "{said:?}");
+    let said = writer.run(&["record"]).await.exit(0);
+    assert!(!changes(&writer).is_empty(), "it records nothing where it may: {said:?}");
+
+    // What is lost can be written again from the local log of the machine that began the change.
+    writer.run(STEP).await.exit(5);
+    let history = writer.run(&["history", "shop", "--json"]).await.exit(0).json();
+    let record = format!("pinnace.r.{}", history["changes"][0]["id"].as_str().unwrap());
+    swarm.sim.with(|world| world.remove_config(swarm_sim::ConfigOrSecret::Configs, &record)).unwrap();
+    let mut reader = operator(&swarm, true);
+    reader.given.state.clone_from(&writer.given.state);
+    let said = reader.run(&["journal", "repair", "--yes"]).await;
+    assert_eq!(changes(&reader), Vec::<String>::new(), "{said:?}");
+    writer.run(&["journal", "repair", "--yes"]).await.exit(0);
+    assert!(swarm.configs("pinnace.r.").await.contains(&record), "it can be repaired");
+}
+
+/// The keys that open each screen from the fleet, with its context. The change is an unfinished one.
+const SCREENS: &[(&str, KeyContext)] = &[
+    ("", KeyContext::Fleet),
+    ("tab", KeyContext::Fleet),
+    ("enter", KeyContext::Service),
+    ("tab enter", KeyContext::Node),
+    ("p", KeyContext::Editor),
+    ("R", KeyContext::Plan),
+    ("h", KeyContext::Change),
+    ("h", KeyContext::History),
+    ("B", KeyContext::Candidates),
+    ("l", KeyContext::Logs),
+    ("i", KeyContext::Image),
+];
+
+/// Opens a console on a stack whose last change can be rolled back, with the cursor on one of its services.
+async fn desk_on_shop(operator: &Operator) -> Desk {
+    let mut desk = Desk::with(&operator.given, (120, 40));
+    desk.wait("first screen", 30, |text| text.contains("storefront")).await;
+    desk.press("/");
+    desk.type_in("shop_a");
+    desk.press("enter");
+    desk.wait("the service alone", 10, |text| text.contains("1 shown")).await;
+    desk.press("g g G");
+    desk.idle(2).await;
+    desk
+}
+
+/// Runs an action, and presses what applies a plan and answers a question.
+async fn run_and_confirm(desk: &mut Desk, action: Action) {
+    desk.run_action(action);
+    desk.idle(1).await;
+    desk.press("w a enter w a");
+    desk.idle(1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_action_of_any_screen_changes_anything() {
+    let pin = format!("a={HUB}/app:2");
+    let apply = ["apply", "shop", "--pin", &pin, "--ack", "--settle", "0"];
+    for (keys, context) in SCREENS {
+        let swarm = Swarm::start();
+        operator(&swarm, false).run(if *context == KeyContext::Change { STEP } else { &apply }).await;
+        let reader = operator(&swarm, true);
+        let mut desk = desk_on_shop(&reader).await;
+        desk.press(keys);
+        desk.idle(2).await;
+        assert_eq!(desk.screen(), *context, "{keys}:\n{}", desk.text());
+        let opened = desk.state();
+        for action in actions(*context) {
+            run_and_confirm(&mut desk, action).await;
+            assert_eq!(changes(&reader), Vec::<String>::new(), "{action:?} on {context:?}:\n{}", desk.text());
+            desk.go_back_to(&opened);
+        }
+        desk.hang_up().await;
+    }
+    let tried = |context: &KeyContext| SCREENS.iter().any(|(_, one)| one == context);
+    let own = |context: KeyContext| actions(context).count() > actions(KeyContext::Global).count();
+    // The screen of the pins has the same actions as their text.
+    let of_pins = [KeyContext::Pins, KeyContext::Complete];
+    let left: Vec<_> =
+        KeyContext::ALL.iter().filter(|one| own(**one) && !tried(one) && !of_pins.contains(one)).collect();
+    assert!(left.is_empty(), "screens without a test: {left:?}");
+    // The same keys do change a swarm that may be changed.
+    for action in [Action::Rollback, Action::Redeploy, Action::ScaleUp] {
+        let swarm = Swarm::start();
+        operator(&swarm, false).run(&apply).await.exit(0);
+        let writer = operator(&swarm, false);
+        let mut desk = desk_on_shop(&writer).await;
+        run_and_confirm(&mut desk, action).await;
+        desk.idle(60).await;
+        assert!(
+            changes(&writer).iter().any(|call| call.contains("/services/")),
+            "{action:?} changes nothing where it may:\n{}",
+            desk.text()
+        );
+        desk.hang_up().await;
+    }
+}
+
+/// A random number generator (xorshift); the same keys for a seed.
+struct Keys {
+    state: u64,
+    known: Vec<String>,
+}
+
+impl Keys {
+    fn new(seed: u64) -> Self {
+        let (keymap, _) = Keymap::load("default", &[]);
+        let known = keymap.table().into_iter().flat_map(|row| row.keys).collect();
+        Self { state: seed, known }
+    }
+
+    fn next(&mut self) -> &str {
+        self.state ^= self.state << 13;
+        self.state ^= self.state >> 7;
+        self.state ^= self.state << 17;
+        let at = usize::try_from(self.state >> 16).unwrap();
+        // What starts and confirms a change comes often: otherwise most keys only move about.
+        match at % 10 {
+            0 => "a",
+            1 => "enter",
+            2 => "w",
+            3 => "j",
+            4 => "d",
+            _ => &self.known[at / 10 % self.known.len()],
+        }
+    }
+}
+
+/// Presses so many keys in a console, or fewer if a service changes; returns the changing calls.
+async fn press_keys(read_only: bool, seed: u64, count: u32) -> (Operator, Vec<String>) {
+    let swarm = Swarm::start();
+    let operator = operator(&swarm, read_only);
+    let mut keys = Keys::new(seed);
+    let mut left = count;
+    let has_changed = || changes(&operator).iter().any(|call| call.contains("/services/"));
+    while left > 0 && !has_changed() {
+        let mut desk = Desk::configured(&operator.given, (120, 40), if read_only { "read_only = true" } else { "" });
+        desk.wait("first screen", 30, |text| text.contains("storefront")).await;
+        while left > 0 && !desk.is_over() && !has_changed() {
+            left -= 1;
+            desk.press(keys.next());
+            if left.is_multiple_of(4) {
+                desk.idle(1).await;
+            }
+        }
+        desk.hang_up().await;
+    }
+    let changes = changes(&operator);
+    (operator, changes)
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_key_changes_anything() {
+    let (operator, changes) = press_keys(true, 1, 3000).await;
+    assert_eq!(changes, Vec::<String>::new());
+    assert_eq!(files(&operator), Vec::<std::path::PathBuf>::new());
+    // The same keys do change a swarm that may be changed.
+    let (_, changes) = press_keys(false, 1, 3000).await;
+    assert!(changes.iter().any(|call| call.contains("/services/")), "the keys are too tame: {changes:?}");
+}

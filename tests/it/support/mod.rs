@@ -1,0 +1,5 @@
+//! What the tests share.
+
+pub(crate) mod drain_worlds;
+pub(crate) mod proxy;
+pub(crate) mod terminal;

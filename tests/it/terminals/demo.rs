@@ -1,0 +1,218 @@
+//! The demo in a real terminal: without Docker or network, and without leaving files behind.
+
+use std::path::Path;
+use std::time::Duration;
+
+use crate::support::terminal::{Reader, Terminal};
+
+const SOON: Duration = Duration::from_secs(20);
+
+/// Starts the demo in a terminal, with its own folders.
+fn demo(size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
+    demo_in(size, &[])
+}
+
+/// Starts the demo in a terminal, with its own folders and additional environment variables.
+pub fn demo_in(size: (u16, u16), variables: &[(&str, &str)]) -> (Terminal, tempfile::TempDir) {
+    let folder = tempfile::tempdir().unwrap();
+    let folders = ["TMPDIR", "XDG_CONFIG_HOME", "XDG_STATE_HOME"]
+        .map(|name| (name.to_owned(), folder.path().join(name).display().to_string()));
+    let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+    let environment: Vec<_> = folders.into_iter().chain(variables).collect();
+    std::fs::create_dir(folder.path().join("TMPDIR")).unwrap();
+    let program = Path::new(env!("CARGO_BIN_EXE_pinnace"));
+    (Terminal::start(program, &["demo"], &environment, size), folder)
+}
+
+#[test]
+fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
+    let (mut terminal, folder) = demo((120, 40));
+    terminal.wait("what is wrong, with its error", SOON, |text| {
+        text.contains("1 of 25 services needs attention")
+            && text.contains(", exit 1")
+            && text.contains("R roll back to")
+    });
+    terminal.press("R");
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("plan is up to date"));
+    terminal.choose("apply");
+    terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
+    terminal.wait("all healthy", SOON, |text| text.contains("25 services healthy"));
+    terminal.press("\u{3}");
+    assert_eq!(terminal.end(SOON), 0);
+    terminal.assert_given_back();
+    assert_eq!(std::fs::read_dir(folder.path().join("TMPDIR")).unwrap().count(), 0, "its folder went with it");
+    assert!(!folder.path().join("XDG_STATE_HOME").join("pinnace").exists(), "nothing was kept");
+}
+
+#[test]
+fn the_terminal_reports_the_mouse_only_while_it_is_on() {
+    let (mut terminal, _folder) = demo((120, 40));
+    let is_painted = |text: &str| text.contains("1 of 25 services needs attention");
+    terminal.wait("the fleet", SOON, is_painted);
+    assert!(!terminal.written().contains("\u{1b}[?1000h"));
+    terminal.press("M");
+    terminal.wait("that it is on", SOON, |text| text.contains("mouse on"));
+    // A click on the heading of the third column from the left, as a terminal reports it.
+    terminal.press("\u{1b}[<0;45;2M");
+    terminal.wait("the order", SOON, |text| text.contains("IMAGE↑"));
+    terminal.press("q");
+    assert_eq!(terminal.end(SOON), 0);
+    terminal.assert_given_back();
+}
+
+/// A window manager resizes a terminal at any moment, also in that of a key.
+#[test]
+fn no_key_waits_for_the_next_one_because_of_a_resize() {
+    let (mut terminal, _folder) = demo((120, 40));
+    let is_help = |text: &str| text.contains("more lines below");
+    terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
+    for at in 0..60_u16 {
+        terminal.resize((110 + at % 2, 40));
+        terminal.press("?");
+        terminal.wait("the help", SOON / 4, is_help);
+        terminal.resize((112 + at % 2, 40));
+        terminal.press("\x1b");
+        terminal.wait("the list", SOON / 4, |text| !is_help(text));
+    }
+}
+
+/// Returns true if a history line is about a completed change of the storefront.
+fn is_over(line: &str) -> bool {
+    line.contains("storefront") && line.contains("done")
+}
+
+fn there_and_back(size: (u16, u16)) {
+    let (terminal, _folder) = demo(size);
+    let mut reader = Reader::new(terminal);
+    let wrong = |text: &str| text.contains("1 of 25") && text.contains(", exit 1");
+    reader.terminal.wait("what is wrong, with its error", SOON, wrong);
+    reader.choose("roll back to");
+    reader.terminal.wait("the plan", SOON, |text| text.contains("plan is up to date"));
+    reader.choose("apply");
+    reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
+    reader.terminal.wait("all healthy", SOON, |text| text.contains("25 services healthy"));
+    // Rolling back the change from its history line brings the initial problem back.
+    reader.choose("history");
+    // The journal is written a moment after the change has ended.
+    reader.terminal.wait("the change, over", SOON, |text| text.lines().any(is_over));
+    // A slow machine may find the drained node only after the change: its event is above the change then.
+    let rows = reader.terminal.text();
+    for _ in rows.lines().skip_while(|line| !line.contains("OUTCOME")).skip(1).take_while(|line| !is_over(line)) {
+        reader.terminal.press("j");
+    }
+    reader.choose("undo this change");
+    reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("plan is up to date"));
+    let text = reader.terminal.text();
+    assert!(text.contains("ebug-1"), "{text}");
+    if text.contains("warning") {
+        reader.choose("acknowledge");
+    }
+    reader.choose("apply");
+    reader
+        .terminal
+        .wait("what was wrong before", 3 * SOON, |text| text.contains("1 of 25") && text.contains("exit (1)"));
+    assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
+}
+
+#[test]
+fn the_footer_alone_leads_to_fixed_and_back_on_a_large_screen() {
+    there_and_back((120, 40));
+}
+
+#[test]
+fn the_footer_alone_leads_to_fixed_and_back_on_a_small_screen() {
+    there_and_back((80, 24));
+}
+
+/// Window sizes during a drag, including some that are too small for any content.
+const DRAGGED: [(u16, u16); 9] =
+    [(200, 60), (80, 24), (20, 5), (120, 40), (59, 15), (100, 30), (60, 16), (2, 2), (99, 29)];
+
+/// Resizes the terminal many times while keys are pressed, and leaves it at the last size.
+fn storm(terminal: &mut Terminal, keys: &[&str], last: (u16, u16)) {
+    for (at, size) in DRAGGED.iter().cycle().take(120).enumerate() {
+        terminal.resize(*size);
+        terminal.press(keys[at % keys.len()]);
+        // From time to time the program gets a chance to draw a frame.
+        if at % 4 == 0 {
+            let _ = terminal.changed_within(Duration::from_millis(30));
+        }
+    }
+    terminal.resize(last);
+}
+
+/// Returns a screen's text without numbers, which keep changing.
+fn without_numbers(text: &str) -> String {
+    text.replace(|c: char| c.is_ascii_digit(), "#")
+}
+
+/// Drags the window while keys are pressed, and returns the screen at the end, before and after it is drawn again.
+fn dragged(last: (u16, u16)) -> [String; 2] {
+    let (mut terminal, _folder) = demo((120, 40));
+    terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
+    // These keys are harmless on every screen: an escape and the next key may arrive as one.
+    let keys = ["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"];
+    storm(&mut terminal, &keys, last);
+    // Closes everything and moves to the first service row.
+    for _ in 0..10 {
+        terminal.press("\x1b");
+        let _ = terminal.changed_within(Duration::from_millis(200));
+    }
+    // Home: a letter that arrives with the escape before it is another key.
+    terminal.press("\x1b[H");
+    let (width, height) = (usize::from(last.0), usize::from(last.1));
+    terminal.wait("the screen, in full", SOON, |text| {
+        text.contains(", exit 1")
+            && text.lines().count() == height
+            && text.lines().last().is_some_and(|line| line.contains("keys") && line.chars().count() <= width)
+    });
+    while terminal.changed_within(Duration::from_millis(500)) {}
+    let before = without_numbers(&terminal.text());
+    terminal.press("\x0c");
+    assert!(terminal.changed_within(SOON), "the screen is drawn again");
+    while terminal.changed_within(Duration::from_millis(500)) {}
+    let after = without_numbers(&terminal.text());
+    terminal.press("q");
+    assert_eq!(terminal.end(SOON), 0);
+    [before, after]
+}
+
+#[test]
+fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() {
+    for last in [(120, 40), (80, 24), (200, 60)] {
+        // The demo's swarm lives: a task may have failed between the two readings, but not each time.
+        let differing: Vec<_> = (0..3).map(|_| dragged(last)).take_while(|[before, after]| before != after).collect();
+        assert!(differing.len() < 3, "something was left over: {differing:#?}");
+    }
+}
+
+#[test]
+fn a_window_that_is_dragged_does_not_end_a_change() {
+    let (mut terminal, _folder) = demo((120, 40));
+    terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
+    terminal.press("R");
+    terminal.wait("the plan back", SOON, |text| text.contains("plan is up to date"));
+    terminal.choose("apply");
+    storm(&mut terminal, &["j", "k"], (100, 30));
+    terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
+    terminal.press("\u{3}");
+    assert_eq!(terminal.end(SOON), 0);
+    terminal.assert_given_back();
+}
+
+#[test]
+fn leaving_while_a_change_runs_says_how_it_ended() {
+    let (mut terminal, _folder) = demo((120, 40));
+    terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
+    terminal.press("R");
+    terminal.wait("the plan back", SOON, |text| text.contains("plan is up to date"));
+    terminal.choose("apply");
+    terminal.wait("the change", SOON, |text| text.contains("stop after unit"));
+    terminal.press("\u{3}");
+    terminal.wait("the question", SOON, |text| text.contains("Quit while a change is running?"));
+    terminal.choose("quit");
+    assert_eq!(terminal.end(3 * SOON), 0);
+    let written = terminal.written();
+    let last = written.rsplit("finishing the current unit of the change of ").next().unwrap_or_default();
+    assert!(last.contains(" ended: done") && !written.contains("pinnace resume"), "{last}");
+}

@@ -1,0 +1,159 @@
+//! Incidents on a real swarm through the console alone: a change whose operator is gone, a drained node, a registry that is
+//! stopped.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process};
+use serde_json::{Value, json};
+
+use crate::lab::{Group, Lab, Second, limit, part, wait_for};
+use crate::support::terminal::{Reader, Terminal};
+
+fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
+    terminal.wait("first screen", limit(10), |text| text.contains("SERVICES"));
+    terminal.press("/");
+    terminal.press(text);
+    terminal.press("\r");
+    terminal.wait("the services alone", limit(10), |text| text.contains(shown));
+}
+
+/// Kills the program in the middle of a change. On another manager, the keys in the footer lead to its end.
+#[test]
+fn the_footer_alone_finishes_the_change_of_another_manager() {
+    let Some(lab) = Lab::get() else { return };
+    let (old, new) = (lab.push("it/left/app:1", "sleep", &[]), lab.push("it/left/app:2", "sleep", &[]));
+    let group = Group::new(&lab, "stack", |name| ["a", "b"].map(|member| part(name, member, &old.text, 1)).into());
+    group.wait_until_up();
+    let pins = ["a", "b"].map(|member| format!("{member}={}", new.text));
+    // The first unit settles for longer than the test lasts.
+    let running =
+        lab.program(2).start(&["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--settle", "3000"]);
+    wait_for("the first update", 30, || (lab.engine(1).image(&group.services[0]) == new.pinned()).then_some(()));
+    kill_process(Pid::from_raw(running.pid()).unwrap(), Signal::KILL).unwrap();
+    running.end();
+    let (mut terminal, _folder) = Terminal::console(&lab, (80, 24), "settle_seconds = 0\n");
+    filter(&mut terminal, &group.name, "2 shown");
+    terminal.press("gg");
+    let mut reader = Reader::new(terminal);
+    reader.choose("open the change");
+    reader.choose("continue");
+    reader.terminal.wait("the question", limit(10), |text| text.contains("Take this change over?"));
+    reader.choose("continue");
+    reader.terminal.wait("the outcome", limit(120), |text| text.contains("Done."));
+    for service in &group.services {
+        assert_eq!(lab.engine(3).image(service), new.pinned());
+    }
+    reader.terminal.press("\u{3}");
+    reader.terminal.end(limit(10));
+}
+
+/// Runs two incidents on a swarm of their own, because they disturb all that runs there.
+#[test]
+fn a_drain_and_an_outage_are_told_as_what_they_are() {
+    if Lab::get().is_none() {
+        return;
+    }
+    let second = Second::up("incidents");
+    drains_during_a_healthy_deploy(&second.lab);
+    restarts_an_engine_during_a_change(&second);
+    stops_a_registry(&second.lab);
+}
+
+/// Drains a node while a good image is rolled out. The night before, another image failed: that explains nothing now.
+fn drains_during_a_healthy_deploy(lab: &Lab) {
+    let [old, new] = ["1", "2"].map(|tag| lab.push(&format!("it/drain/app:{tag}"), "sleep", &[]));
+    let bad = lab.push("it/drain/app:bad", "exit:7", &[]);
+    let group = Group::new(lab, "stack", |name| {
+        let mut spec = part(name, "web", &old.text, 3);
+        spec["UpdateConfig"] = json!({"Parallelism": 1, "Delay": 4_000_000_000_u64, "Monitor": 1_000_000_000});
+        vec![spec]
+    });
+    group.wait_until_up();
+    let (engine, service) = (lab.engine(1), &group.services[0]);
+    engine.set_image(service, &bad.text);
+    wait_for("a failed task", 30, || {
+        let tasks = engine.list("tasks", &[("service", service)]);
+        tasks.iter().any(|task| task["Status"]["State"] == "failed").then_some(())
+    });
+    engine.set_image(service, &old.text);
+    let running = |image: &str| engine.running(service).iter().filter(|(_, runs)| runs == image).count();
+    wait_for("the old image again", 60, || (running(&old.text) == 3).then_some(()));
+
+    // Without room for details beside the list, which also name older tasks, each with its own image and error.
+    let (mut terminal, _folder) = Terminal::console(lab, (100, 24), "");
+    filter(&mut terminal, &group.name, "1 shown");
+    engine.set_image(service, &new.text);
+    wait_for("the first new task", 30, || (running(&new.text) > 0).then_some(()));
+    let nodes = engine.get("/nodes");
+    let node = nodes.as_array().unwrap().iter().find(|node| node["Description"]["Hostname"] == "node-3").unwrap();
+    let node = node["ID"].as_str().unwrap();
+    engine.set_availability(node, "drain");
+    let (began, mut is_named) = (Instant::now(), false);
+    // The engine pauses the rollout if the drain falls into its monitor time, so only the tasks say when it is over.
+    loop {
+        let text = terminal.text();
+        assert!(!text.contains("non-zero exit") && !text.contains("bad"), "last night's image is blamed:\n{text}");
+        is_named |= text.lines().any(|line| line.contains("node-3") && line.contains("drain"));
+        let up = engine.list("tasks", &[("service", service), ("desired-state", "running")]);
+        let up = up.iter().filter(|task| task["Status"]["State"] == "running" && task["NodeID"] != node).count();
+        if up == 3 && is_named {
+            break;
+        }
+        assert!(began.elapsed() < limit(60), "{up} of 3 tasks run, node named: {is_named}:\n{text}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    terminal.press("D");
+    // There are none if the last task came up just before.
+    let is_shown = |text: &str| text.contains("image    ") || text.contains("details: nothing is wrong here");
+    terminal.wait("the details", limit(10), is_shown);
+    assert!(!terminal.text().contains("non-zero exit"), "{}", terminal.text());
+    engine.set_availability(node, "active");
+}
+
+/// Kills the engine of a node that just got a new task, and starts it again. The engine ends the task, which says nothing about
+/// the image.
+fn restarts_an_engine_during_a_change(second: &Second) {
+    let lab = &second.lab;
+    let [old, new] = ["1", "2"].map(|tag| lab.push(&format!("it/restart/app:{tag}"), "sleep", &[]));
+    let group = Group::new(lab, "stack", |name| {
+        let mut spec = part(name, "web", &old.text, 3);
+        spec["UpdateConfig"] = json!({"Parallelism": 1, "Delay": 4_000_000_000_u64, "Monitor": 1_000_000_000});
+        vec![spec]
+    });
+    group.record(lab);
+    let (engine, service) = (lab.engine(1), &group.services[0]);
+    let names: BTreeMap<String, usize> =
+        [2, 3].map(|node| (engine.get(&format!("/nodes/node-{node}"))["ID"].as_str().unwrap().to_owned(), node)).into();
+    let program = lab.program(1);
+    let running = program.start(&["apply", &group.name, &format!("--pin=web={}", new.text), "--settle", "3"]);
+    let node = wait_for("a new task on another node", 90, || {
+        let tasks = engine.list("tasks", &[("service", service), ("desired-state", "running")]);
+        let is_new = |task: &&Value| {
+            task["Status"]["State"] == "running" && task["Spec"]["ContainerSpec"]["Image"] == new.pinned().as_str()
+        };
+        tasks.iter().filter(is_new).find_map(|task| names.get(task["NodeID"].as_str()?).copied())
+    });
+    second.node(node, "kill");
+    second.node(node, "start");
+    let said = running.end().exit(0);
+    assert_eq!(group.slots()[0].1, "d", "{}", said.out);
+    let status = program.run(&["status", &group.name]);
+    assert!(!status.out.contains("crash"), "{}", status.out);
+}
+
+/// Stops the registry that services run from for two minutes. No key is pressed.
+fn stops_a_registry(lab: &Lab) {
+    let (mut terminal, _folder) = Terminal::console(lab, (120, 40), "");
+    terminal.wait("first screen", limit(10), |text| text.contains("kitchen-sink"));
+    let pid = std::fs::read_to_string(lab.folder.join("registry-plain/pid")).unwrap();
+    let pid = Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
+    kill_process(pid, Signal::STOP).unwrap();
+    let alarm = "unreachable from here since";
+    // It is asked once a minute, and two failures in a row count.
+    terminal.wait("the alarm", Duration::from_secs(200), |text| text.contains(alarm));
+    kill_process(pid, Signal::CONT).unwrap();
+    terminal.wait("its end", Duration::from_secs(100), |text| !text.contains("unreachable"));
+    terminal.press("\u{3}");
+    terminal.end(limit(10));
+}
