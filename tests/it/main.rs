@@ -15,8 +15,6 @@ mod docker_cli;
 #[path = "../../crates/tui/tests/it/drawing.rs"]
 mod drawing;
 mod lab;
-mod layers;
-mod module_cycles;
 mod rollouts;
 mod scripts;
-mod source;
+mod sources;

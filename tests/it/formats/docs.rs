@@ -7,7 +7,7 @@ use pinnace_core::finding::{Code, Finding};
 use pinnace_core::wire::v1;
 use pinnace_tui::config::Keymap;
 
-use crate::source::{project_files, read, root};
+use crate::sources::{project_files, read, root};
 
 /// Returns the key table: each action once for each set of keys, with the contexts of those keys.
 fn keys() -> String {

@@ -3,5 +3,4 @@
 mod compatibility;
 pub(crate) mod docs;
 mod fuzz;
-mod messages;
 mod samples;

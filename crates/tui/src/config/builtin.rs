@@ -4,12 +4,13 @@ use super::inheritance::FileCatalog;
 use super::source_text::SourceText;
 use super::{keymap, theme};
 
-/// Embeds files, given by their paths from the repository's root.
+/// Embeds files, given by their paths from the repository's root. The crate has links to their folders, because a package
+/// contains only what is below its manifest.
 macro_rules! texts {
     ($($file:literal),+ $(,)?) => {
         &[$(SourceText {
             file: concat!("(built in) ", $file),
-            text: include_str!(concat!("../../../../", $file)),
+            text: include_str!(concat!("../../", $file)),
         },)+]
     };
 }

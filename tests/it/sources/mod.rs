@@ -1,0 +1,104 @@
+//! Checks of the sources that Cargo and clippy cannot make. The layers are in the manifests, `dist/deny.toml` and `clippy.toml`.
+
+mod messages;
+mod module_cycles;
+mod modules;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// Returns the repository root.
+pub fn root() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// Returns all files of the project: those tracked by git or, without git, all outside of build folders.
+pub fn project_files() -> Vec<String> {
+    let listed = std::process::Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output();
+    match listed {
+        Ok(done) if done.status.success() => {
+            let text = String::from_utf8_lossy(&done.stdout).into_owned();
+            text.split('\0').filter(|path| !path.is_empty()).map(str::to_owned).collect()
+        }
+        _ => {
+            let mut found = Vec::new();
+            walk(&root(), &mut found);
+            found
+        }
+    }
+}
+
+/// Reads a file of the repository; `None` if it is not text or does not exist.
+pub fn read(path: &str) -> Option<String> {
+    std::fs::read_to_string(root().join(path)).ok()
+}
+
+fn walk(folder: &Path, found: &mut Vec<String>) {
+    let Ok(entries) = std::fs::read_dir(folder) else { return };
+    for path in entries.filter_map(Result::ok).map(|entry| entry.path()) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if path.is_dir() {
+            if name != ".git" && name != "target" {
+                walk(&path, found);
+            }
+        } else if let Ok(relative) = path.strip_prefix(root()) {
+            found.push(relative.to_string_lossy().into_owned());
+        }
+    }
+}
+
+#[test]
+fn no_file_names_a_place_outside_the_project() {
+    // The words are concatenated, so that this file does not contain them.
+    let words = [concat!("/wo", "rk/"), concat!("../", "shared")];
+    let mut found = Vec::new();
+    for file in project_files() {
+        let Some(text) = read(&file) else { continue };
+        for (at, line) in text.lines().enumerate() {
+            for word in words {
+                // `lib/x/work/` is part of a longer path and no match.
+                let named = line
+                    .match_indices(word)
+                    .any(|(start, _)| !line[..start].ends_with(|c: char| c.is_alphanumeric() || "._-}>".contains(c)));
+                if named {
+                    found.push(format!("{file}:{}: holds `{word}`", at + 1));
+                }
+            }
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
+
+/// Returns the words of all Rust files below a folder.
+fn words_below(folder: &Path) -> BTreeSet<String> {
+    let mut files = Vec::new();
+    walk(folder, &mut files);
+    let sources = files.iter().filter(|file| Path::new(file).extension().is_some_and(|end| end == "rs"));
+    let mut words = BTreeSet::new();
+    for text in sources.filter_map(|file| read(file)) {
+        let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        words.extend(code.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_')).map(str::to_owned));
+    }
+    words
+}
+
+/// The lint `unused_crate_dependencies` looks at one target at a time, and so reports what only another target uses.
+#[test]
+fn every_dependency_is_used() {
+    let members = std::fs::read_dir(root().join("crates")).unwrap().map(|entry| entry.unwrap().path());
+    let mut unused = Vec::new();
+    for folder in members.chain([root()]) {
+        let manifest: toml::Table = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap().parse().unwrap();
+        let [product, tests, examples] = ["src", "tests", "examples"].map(|part| words_below(&folder.join(part)));
+        for section in ["dependencies", "dev-dependencies"] {
+            for (name, entry) in manifest.get(section).and_then(toml::Value::as_table).into_iter().flatten() {
+                let is_for_tests = section == "dev-dependencies" || entry.get("optional").is_some();
+                let word = name.replace('-', "_");
+                if !(product.contains(&word) || is_for_tests && (tests.contains(&word) || examples.contains(&word))) {
+                    unused.push(format!("{}: {name} in [{section}]", folder.display()));
+                }
+            }
+        }
+    }
+    assert!(unused.is_empty(), "in Cargo.toml and in no source:\n{}", unused.join("\n"));
+}
