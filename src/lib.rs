@@ -7,3 +7,4 @@ mod background_writer;
 pub mod cli;
 pub mod console;
 mod program_log;
+mod recorder;

@@ -1,35 +1,9 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
 
-mod common;
-mod console;
-mod events;
-mod inspect;
-mod journal;
-mod logs;
-mod resume;
-mod scale;
-mod search;
-mod setup;
-mod why;
-
 use std::path::PathBuf;
 
-pub use common::{CommonArgs, JournalStoreArg};
-pub use console::ConsoleArgs;
-pub use events::EventsArgs;
-pub use inspect::InspectArgs;
-pub use journal::JournalVerb;
-pub use logs::LogsArgs;
-pub use resume::ResumeChoice;
-pub use scale::ScaleArgs;
-pub use search::SearchArgs;
-pub use setup::{CompletionShell, CompletionsArgs, ConfigVerb, KeysArgs};
-pub use why::WhyArgs;
-
-use super::change::node::NodeVerb;
-use super::change::plan_goal::DriftChoice;
 use super::help;
-use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
+use clap::{Arg, Args as ClapArgs, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::GUESSES;
 
@@ -46,6 +20,42 @@ pub struct Args {
     /// The verb; without one the console opens.
     #[command(subcommand)]
     pub verb: Option<Verb>,
+}
+
+/// The verbs that do not use all the flags of [`CommonArgs`], with the flags that their help leaves out.
+const UNUSED: [(&str, &[&str]); 8] = [
+    ("replay", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
+    ("demo", &["context", "all", "host", "journal"]),
+    ("sim", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
+    ("inspect", &["all", "journal"]),
+    ("config", &["context", "all", "host", "journal", "log", "log_level"]),
+    ("keys", &["context", "all", "host", "journal", "read_only", "log", "log_level"]),
+    ("completions", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
+    ("man", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
+];
+
+impl Args {
+    /// Returns the command line, where each verb's help shows only the flags that the verb uses.
+    pub fn command_line() -> Command {
+        let command = Self::command();
+        let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
+        UNUSED.iter().fold(command, |command, (verb, unused)| {
+            // A flag that a verb has itself is not taken over from the global ones.
+            let hidden = common.iter().filter(|arg| unused.contains(&arg.get_id().as_str()));
+            let hidden: Vec<Arg> = hidden.map(|arg| arg.clone().hide(true)).collect();
+            command.mut_subcommand(*verb, |sub| sub.args(hidden))
+        })
+    }
+
+    /// Parses a command line.
+    ///
+    /// # Errors
+    /// If the command line is invalid, or asks for help or the version.
+    pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Self, clap::Error> {
+        let mut command = Self::command_line();
+        let matches = command.try_get_matches_from_mut(args)?;
+        Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+    }
 }
 
 /// Refuses a blank value, which is what an unset variable of a script leaves. It would clear a pin, or be the beginning of any id.
@@ -399,6 +409,341 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
+}
+
+/// Flags of every verb.
+#[derive(Clone, Debug, Default, ClapArgs)]
+#[command(next_help_heading = "Connection")]
+pub struct CommonArgs {
+    /// Docker context to use, or a cluster of the configuration (takes precedence over `DOCKER_HOST` and `DOCKER_CONTEXT`); can be repeated for commands that only read
+    #[arg(long, global = true, value_name = "NAME")]
+    pub context: Vec<String>,
+    /// All clusters: those of the configuration, and all Docker contexts; for the console and for commands that only read
+    #[arg(long, global = true, conflicts_with_all = ["context", "host"])]
+    pub all: bool,
+    /// Address of the engine: `unix:///path`, `tcp://host:port` or `ssh://user@host`
+    #[arg(long, global = true, value_name = "URL", conflicts_with = "context")]
+    pub host: Option<String>,
+    /// Change nothing in the swarm, and write no files but those you ask for
+    #[arg(long, global = true)]
+    pub read_only: bool,
+    /// Store of the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
+    #[arg(long, global = true, value_enum, value_name = "WHERE")]
+    pub journal: Option<JournalStoreArg>,
+    /// Log requests, connections, changes and errors to this file; also with --read-only
+    #[arg(long, global = true, value_name = "FILE", env = "PINNACE_LOG", hide_env_values = true)]
+    pub log: Option<PathBuf>,
+    /// What to log; default: info
+    #[arg(long, global = true, value_enum, value_name = "LEVEL", default_value = "info", hide_default_value = true)]
+    #[arg(env = "PINNACE_LOG_LEVEL", hide_env_values = true)]
+    pub log_level: LogLevelArg,
+    /// Configuration file to use instead of the one in the configuration folder
+    #[arg(long, global = true, value_name = "FILE")]
+    pub config: Option<PathBuf>,
+}
+
+impl CommonArgs {
+    /// Returns whether the command line asks for several clusters.
+    pub fn names_several(&self) -> bool {
+        self.all || self.context.len() > 1
+    }
+
+    /// Returns whether the command line names a cluster.
+    pub fn names_one(&self) -> bool {
+        self.host.is_some() || !self.context.is_empty()
+    }
+}
+
+/// The least important lines of a log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum LogLevelArg {
+    /// Failures
+    Error,
+    /// Also problems that the program goes on with
+    Warn,
+    /// Also requests, connections and the steps of changes
+    #[default]
+    Info,
+    /// Also what a change waits for
+    Debug,
+}
+
+impl From<LogLevelArg> for tracing::Level {
+    fn from(level: LogLevelArg) -> Self {
+        match level {
+            LogLevelArg::Error => Self::ERROR,
+            LogLevelArg::Warn => Self::WARN,
+            LogLevelArg::Info => Self::INFO,
+            LogLevelArg::Debug => Self::DEBUG,
+        }
+    }
+}
+
+/// The store of the journal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum JournalStoreArg {
+    /// Docker configs in the swarm, visible on all managers
+    Swarm,
+    /// Files on this machine
+    Disk,
+}
+
+/// The arguments of `console` and `demo`.
+#[derive(Clone, Debug, Default, ClapArgs)]
+pub struct ConsoleArgs {
+    /// Record the screen to this new file, for `pinnace replay FILE` and `asciinema play FILE`
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    pub record: Option<PathBuf>,
+}
+
+/// The arguments of `why`.
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = help::WHY)]
+pub struct WhyArgs {
+    /// GROUP, GROUP/MEMBER, or the name of a member or a service; of a group, its services with pending tasks. Or a node that
+    /// was drained or is down: where its tasks went
+    pub target: String,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `where`.
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = help::WHERE)]
+pub struct SearchArgs {
+    /// Digest, repository, or repository with a tag
+    #[arg(value_name = "DIGEST|REPO[:TAG]", required_unless_present_any = ["base", "package"])]
+    pub image: Option<String>,
+    /// Search for images that are built on this base image
+    #[arg(long, value_name = "IMAGE", conflicts_with_all = ["image", "package"])]
+    pub base: Option<String>,
+    /// Search for images that contain this package, by the lists that their builder attached (SBOM)
+    #[arg(long, value_name = "NAME[@VERSION]", conflicts_with = "image")]
+    pub package: Option<String>,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `logs`.
+#[derive(Clone, Debug, ClapArgs)]
+#[command(after_help = help::LOGS)]
+pub struct LogsArgs {
+    /// GROUP, GROUP/MEMBER, the name of a member or a service, or SERVICE.SLOT for the tasks of one slot
+    pub target: String,
+    /// Start at this time: a duration (`5m`, `2h30m`) or a time of day (`03:10`); else with the last lines of each task
+    #[arg(long, value_name = "TIME")]
+    pub since: Option<String>,
+    /// Print only lines with this text, in upper or lower case
+    #[arg(long, value_name = "TEXT")]
+    pub grep: Option<String>,
+    /// Wait for new lines; end with ctrl-c
+    #[arg(long, short)]
+    pub follow: bool,
+    /// Print JSON, an object for each line
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `scale`.
+#[derive(Clone, Debug, ClapArgs)]
+// It is about images, and kept so that scripts can pass the same options everywhere.
+#[command(mut_arg("unverified", |arg| arg.hide(true)))]
+pub struct ScaleArgs {
+    /// Service and its number of replicas, or +N or -N for more or fewer; 0 stops it, and `start` starts it with the number it had
+    #[arg(required = true, value_name = "SERVICE=N")]
+    pub replicas: Vec<String>,
+    /// Print the plan, and do not apply it
+    #[arg(long, help_heading = "Output")]
+    pub dry_run: bool,
+    /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    pub out: Option<PathBuf>,
+    /// Scale the services in this order; the others follow
+    #[arg(long, value_name = "SERVICE,…", value_delimiter = ',', help_heading = "Plan")]
+    pub order: Vec<String>,
+    /// Override an error that rests on a guess from names; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name), help_heading = "Plan")]
+    pub allow: Vec<String>,
+    /// Options for applying the plan
+    #[command(flatten)]
+    pub apply: SharedApplyArgs,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The choice of what to do with an unfinished change.
+#[derive(Clone, Copy, Debug, Default, ClapArgs)]
+#[group(multiple = false)]
+#[command(next_help_heading = "Target")]
+pub struct ResumeChoice {
+    /// Resume the change: update the remaining units
+    #[arg(long = "continue")]
+    pub forward: bool,
+    /// Roll back every touched unit
+    #[arg(long, alias = "put-back")]
+    pub roll_back: bool,
+    /// Close the change, and keep every unit in its current state
+    #[arg(long, alias = "leave")]
+    pub keep: bool,
+}
+
+/// The subcommands of `journal`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum JournalVerb {
+    /// List the entries that cannot be read or contradict others, with what they harm; exit code 1 if there are any
+    Check {
+        /// Print JSON
+        #[arg(long, help_heading = "Output")]
+        json: bool,
+    },
+    /// Show how the faulty entries would be repaired, or repair them
+    Repair {
+        /// Repair them: without it, nothing is changed
+        #[arg(long)]
+        yes: bool,
+        /// Name of the protected cluster whose journal you mean to repair
+        #[arg(long, value_name = "NAME")]
+        ack_cluster: Option<String>,
+        /// Print JSON
+        #[arg(long, help_heading = "Output")]
+        json: bool,
+    },
+}
+
+/// The arguments of `inspect`.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct InspectArgs {
+    /// Image to inspect: `[registry[:port]/]repository[:tag][@sha256:…]`
+    #[arg(value_name = "REF")]
+    pub reference: String,
+    /// Check the image against this contract: a name, or a TOML file; exit code 1 if the image breaks it
+    #[arg(long, value_name = "NAME|FILE")]
+    pub contract: Option<String>,
+    /// Platform to show; default: all, with the layers and configuration of linux/amd64
+    #[arg(long, value_name = "OS/ARCH")]
+    pub platform: Option<String>,
+    /// List the files in the layers of the image
+    #[arg(long)]
+    pub files: bool,
+    /// List the tags of the repository, with their ages and digests; those like the given tag first
+    #[arg(long, conflicts_with_all = ["contract", "platform", "files", "json"])]
+    pub tags: bool,
+    /// Use this registry, `host[:port]`, as an engine uses an insecure one: HTTPS without a check of its certificate, else plain HTTP; can be repeated
+    #[arg(long, value_name = "HOST")]
+    pub plain_http: Vec<String>,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `events`.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct EventsArgs {
+    /// Show only this group, member or service
+    #[arg(value_name = "TARGET")]
+    pub target: Option<String>,
+    /// Show only what happened since then: a duration (`5m`, `2h30m`) or a time of day (`03:10`)
+    #[arg(long, value_name = "WHEN", help_heading = "Output")]
+    pub since: Option<String>,
+    /// Go on until interrupted, and record what happens
+    #[arg(long, help_heading = "Output")]
+    pub follow: bool,
+    /// Print JSON, one event a line
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The subcommands of `config`.
+#[derive(Clone, Copy, Debug, Subcommand)]
+pub enum ConfigVerb {
+    /// Write a configuration file that explains every key; an existing file is kept
+    Init,
+    /// Check the configuration, keymaps, themes and contracts; exit code 1 if there are mistakes
+    Check,
+    /// Print where the configuration and the files that pinnace writes are
+    Path,
+}
+
+/// The arguments of `keys`.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct KeysArgs {
+    /// Keymap to show instead of the configured one
+    #[arg(long, value_name = "NAME")]
+    pub keymap: Option<String>,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `completions`.
+#[derive(Clone, Copy, Debug, ClapArgs)]
+pub struct CompletionsArgs {
+    /// Shell to complete in
+    pub shell: CompletionShell,
+}
+
+/// A shell that pinnace completes in.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum CompletionShell {
+    /// The Bourne-again shell
+    Bash,
+    /// The friendly interactive shell
+    Fish,
+    /// The Z shell
+    Zsh,
+}
+
+/// The subcommands of `node`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum NodeVerb {
+    /// Move the tasks away from nodes, for maintenance: what stops and what returns is shown first
+    Drain(NodeArgs),
+    /// Let nodes take no new tasks; those that run there stay
+    Pause(NodeArgs),
+    /// Let nodes take tasks again
+    Activate(NodeArgs),
+    /// Make nodes managers
+    Promote(NodeArgs),
+    /// Make managers workers
+    Demote(NodeArgs),
+    /// Remove nodes that are down and never come back; a manager has to be demoted first
+    #[command(alias = "remove")]
+    Rm(NodeArgs),
+}
+
+/// Options for verbs that change nodes.
+#[derive(Clone, Debug, ClapArgs)]
+// It is about images, and kept so that scripts can pass the same options everywhere.
+#[command(mut_arg("unverified", |arg| arg.hide(true)))]
+pub struct NodeArgs {
+    /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
+    #[arg(value_name = "NODE", required = true)]
+    pub nodes: Vec<String>,
+    /// Print the plan, and do not apply it
+    #[arg(long, help_heading = "Output")]
+    pub dry_run: bool,
+    /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    pub out: Option<PathBuf>,
+    /// Options for applying the plan
+    #[command(flatten)]
+    pub apply: SharedApplyArgs,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The resolution of drift.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum DriftChoice {
+    /// Update the services to their pins
+    #[value(alias = "back")]
+    ToPin,
+    /// Pin what the services run; no service is touched
+    Accept,
 }
 
 #[cfg(test)]

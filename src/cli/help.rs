@@ -1,8 +1,4 @@
-//! The help of the command line: the examples, and the flags that each verb shows.
-
-use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _};
-
-use super::args::Args;
+//! The examples in the help of the command line.
 
 /// The examples under the help without a verb.
 pub(super) const ALL: &str = "\
@@ -137,49 +133,15 @@ Examples:
   pinnace history storefront
   pinnace history web_api --json        also list the rollback candidates of the service";
 
-/// The verbs that do not use all the flags of [`CommonArgs`](super::args::CommonArgs), with the flags that their help leaves out.
-const UNUSED: [(&str, &[&str]); 8] = [
-    ("replay", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
-    ("demo", &["context", "all", "host", "journal"]),
-    ("sim", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
-    ("inspect", &["all", "journal"]),
-    ("config", &["context", "all", "host", "journal", "log", "log_level"]),
-    ("keys", &["context", "all", "host", "journal", "read_only", "log", "log_level"]),
-    ("completions", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
-    ("man", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
-];
-
-impl Args {
-    /// Returns the command line, where each verb's help shows only the flags that the verb uses.
-    pub fn command_line() -> Command {
-        let command = Self::command();
-        let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
-        UNUSED.iter().fold(command, |command, (verb, unused)| {
-            // A flag that a verb has itself is not taken over from the global ones.
-            let hidden = common.iter().filter(|arg| unused.contains(&arg.get_id().as_str()));
-            let hidden: Vec<Arg> = hidden.map(|arg| arg.clone().hide(true)).collect();
-            command.mut_subcommand(*verb, |sub| sub.args(hidden))
-        })
-    }
-
-    /// Parses a command line.
-    ///
-    /// # Errors
-    /// If the command line is invalid, or asks for help or the version.
-    pub fn read(args: impl IntoIterator<Item = std::ffi::OsString>) -> Result<Self, clap::Error> {
-        let mut command = Self::command_line();
-        let matches = command.try_get_matches_from_mut(args)?;
-        Self::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     //! Holds the command line against its reference, and against the spellings of earlier releases.
 
     use std::collections::BTreeSet;
 
-    use super::*;
+    use clap::{Arg, Command};
+
+    use crate::cli::args::Args;
 
     const REFERENCE: &str = include_str!("../../docs/commands.md");
 

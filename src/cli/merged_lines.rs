@@ -6,12 +6,12 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
-use super::Exit;
 use super::args::Verb;
 use super::connect::clusters::ClusterChoice;
-use super::connect::session::{CliContext, Failure};
+use super::connect::session::CliContext;
 use super::out::{ClusterLines, MergedLine, Out};
 use super::several_clusters::{choose, exit_of, run_on_one, wants_json};
+use super::{Exit, Failure};
 use pinnace_core::logs::ReorderBuffer;
 use pinnace_core::sanitize::clean;
 use pinnace_engine::clock::Clock;

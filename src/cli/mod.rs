@@ -11,55 +11,33 @@ mod past;
 mod tools;
 
 mod args;
+mod failure;
 mod help;
 mod merged_lines;
 mod out;
 mod several_clusters;
-mod standard_output;
 
 use crate::console::ConsoleSetup;
 use crate::program_log::ProgramLog;
 use connect::config_files::settings;
-use connect::session::{CliContext, offset, usage};
+use connect::session::{CliContext, offset};
+use failure::usage;
+pub use failure::{Exit, Failure};
 pub use out::Out;
+use out::standard_output;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use args::{Args, JournalVerb, Verb};
 use change::{apply, check, node, plan, resume, scale};
+pub use connect::clusters::TestContext;
 use connect::console_clusters;
-pub use connect::session::{Failure, TestContext};
 use images::{image_search, inspect};
 use live::{logs, show_pins, status, why};
 use past::{events, history, journal, record};
 use pinnace_core::plan::RedeployImage;
 use tools::{completion, config, demo, replay, sim};
-
-/// The result of a verb; the number is the exit code of the process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
-    /// Success, or nothing to do.
-    Done = 0,
-    /// A failed change that was rolled back, errors among findings, or a service that needs attention.
-    Trouble = 1,
-    /// A mistake in the command line.
-    Usage = 2,
-    /// A stale plan, or a choice that is needed and printed.
-    Choice = 3,
-    /// A cluster that cannot be reached or used.
-    Unusable = 4,
-    /// A change that was left partially applied.
-    Partial = 5,
-    /// A command that succeeded, and whose output could not be written.
-    OutputLost = 6,
-}
-
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
-        Self::from(exit as u8)
-    }
-}
 
 /// Parses the command line and runs a verb or the console.
 pub fn run() -> ExitCode {
@@ -127,10 +105,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
         }
         one => Box::pin(verb(&stage, one)).await,
     };
-    let exit = done.unwrap_or_else(|failure| {
-        stage.out.failure(&failure.message, &failure.hint);
-        failure.exit
-    });
+    let exit = done.unwrap_or_else(|failure| failure.report(&stage.out));
     let exit = with_output(exit, &stage.out);
     tracing::info!("ended with exit code {}", exit as u8);
     exit

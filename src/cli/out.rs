@@ -1,16 +1,17 @@
 //! The output of verbs: text for people, JSON for programs. All of it reaches the standard streams through here.
 
+pub(super) mod standard_output;
+
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::standard_output;
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
-use pinnace_core::plan::{ForecastLine, NodeAction, Plan, TaskImpact, Unit, UnitAction, UnitObject, at_most};
+use pinnace_core::plan::{ForecastLine, NodeAction, Plan, TaskImpact, Unit, UnitAction, UnitObject, at_most, plural};
 use pinnace_core::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
@@ -194,7 +195,7 @@ impl Out {
     /// Prints a plan for people.
     pub fn plan(&self, plan: &Plan) {
         let active = plan.active().count();
-        self.line(&format!("plan {} · {} · {}", plan.id, plan.group, super::change::apply::counted(active, "unit")));
+        self.line(&format!("plan {} · {} · {}", plan.id, plan.group, counted(active, "unit")));
         let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
         self.findings(&first);
         let mut rows = Vec::new();
@@ -233,6 +234,11 @@ impl Out {
         }
         self.findings(&others);
     }
+}
+
+/// Formats a count with its noun: `3 units`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {}", plural(count, noun))
 }
 
 /// Returns a row for the tasks with the same fate, below their node.

@@ -8,8 +8,8 @@ use serde_json::Value;
 
 use super::args::{JournalVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
-use super::connect::session::{CliContext, Failure, Session, usage};
-use super::{Exit, Out, verb};
+use super::connect::session::{CliContext, Session};
+use super::{Exit, Failure, Out, usage, verb};
 use pinnace_core::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 
@@ -119,7 +119,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
 /// If they cannot be determined.
 pub fn choose(stage: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
     let choices = if stage.given.is_empty() {
-        clusters::several(&stage.common, &stage.settings()?.0)?
+        clusters::several(&stage.common, &stage.configuration()?.settings)?
     } else {
         clusters::given(&stage.common, &stage.given)
     };

@@ -1,41 +1,34 @@
 //! The effects of the console: each one is performed on the async runtime and answered with a message.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use super::change_records::read_records;
-use super::change_runner::{ChangeRunner, taken_over};
-use super::cluster_task::ClusterTask;
-use super::event_loop::MsgSender;
-use super::external_deploys::{log_events, note, watch_on};
-use super::start::ConsoleCluster;
+use super::change_runner::ChangeRunner;
+use super::cluster_task::{ClusterTask, ConsoleCluster};
+use super::messages::{MsgSender, notice};
+use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ExecutionPolicy, OperatorCommand, SentCommand};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::ImageRef;
-use pinnace_core::plan::{ChangeRecord, Plan};
-use pinnace_core::registry::{FactQuery, ImageFilesState, ImageInfo};
+use pinnace_core::registry::{ImageFilesState, ImageInfo};
+use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::Observation;
+use pinnace_core::time::Time;
 use pinnace_engine::docker::Docker;
-use pinnace_engine::execute::{ExecuteOptions, ExecutionStart, new_change};
-use pinnace_engine::observe::{self, OperatorAttention};
+use pinnace_engine::execute::{ExecuteOptions, change_id};
+use pinnace_engine::logs::{LogRequest, last_lines, read_logs};
 use pinnace_engine::pin_drafts::PinDraftStore;
-use pinnace_engine::{clock, identity};
 use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::config::Settings;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::Notice;
 
-/// How often a registry is asked whether it answers.
-const PING: Duration = Duration::from_secs(60);
-/// The interval while one of them does not answer.
-const PING_AFTER_FAILURE: Duration = Duration::from_secs(12);
+/// The number of lines that are read of a failed task.
+const LAST_LINES: u32 = 10;
 
 /// The time that a unit in work has to finish after the end of the console.
 const LAST_UNIT: Duration = Duration::from_secs(300);
@@ -52,12 +45,9 @@ pub struct EffectRunner {
     pub(super) inbox: MsgSender,
     clusters: BTreeMap<ClusterId, Arc<ClusterTask>>,
     pub(super) state: Option<PathBuf>,
-    settle: Duration,
-    stuck: Duration,
+    settings: Settings,
     changes: BTreeMap<String, RunningChange>,
-    /// The tasks that ask registries whether they answer, by cluster.
-    pings: BTreeMap<ClusterId, JoinHandle<()>>,
-    pub(super) logs: Option<JoinHandle<()>>,
+    logs: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
     keeping: mpsc::UnboundedSender<DraftOrder>,
     keeper: JoinHandle<()>,
@@ -81,10 +71,8 @@ impl EffectRunner {
             inbox,
             clusters,
             state,
-            settle: Duration::from_secs(settings.settle_seconds.into()),
-            stuck: Duration::from_secs(settings.stuck_seconds.into()),
+            settings: settings.clone(),
             changes: BTreeMap::new(),
-            pings: BTreeMap::new(),
             logs: None,
             files: None,
             keeping,
@@ -95,20 +83,18 @@ impl EffectRunner {
     /// Performs one effect; returns at once.
     pub fn run(&mut self, effect: Effect) {
         match effect {
-            Effect::Poll { cluster, in_view, node, at_keys } => self.attend(cluster, |attention| {
-                attention.in_view = in_view.into_iter().collect();
-                attention.node = node;
-                attention.at_keys = at_keys;
+            Effect::Poll { cluster, in_view, node, at_keys } => self.on(cluster, |task| {
+                task.watch.attend(|attention| {
+                    attention.in_view = in_view.into_iter().collect();
+                    attention.node = node;
+                    attention.at_keys = at_keys;
+                });
             }),
-            Effect::Connect { cluster } => self.connect(cluster),
-            Effect::Refresh { cluster } => {
-                if let Some(task) = self.clusters.get(&cluster) {
-                    task.cluster.forget_versions();
-                }
-                self.attend(cluster, |attention| attention.ask += 1);
-            }
-            Effect::WatchRegistries { cluster, hosts } => self.watch_registries(cluster, hosts),
-            Effect::SendQueries { cluster, wants } => self.ask(cluster, wants),
+            Effect::Connect { cluster } => self.on(cluster, |task| task.opened.notify_one()),
+            Effect::Refresh { cluster } => self.on(cluster, |task| task.watch.refresh()),
+            Effect::WatchRegistries { cluster, hosts } => self.on(cluster, |task| task.watch.ping(hosts)),
+            Effect::SendQueries { cluster, wants } => self.on(cluster, |task| task.watch.ask(wants)),
+            Effect::Record { cluster, recording } => self.on(cluster, |task| task.watch.record(recording)),
             Effect::FollowLogs { cluster, log, services, since } => self.follow_logs(cluster, log, services, since),
             Effect::ReadTaskLog { cluster, task } => self.read_task_log(cluster, task),
             Effect::StopLogs => self.stop_logs(),
@@ -119,10 +105,7 @@ impl EffectRunner {
             Effect::DropDraft { cluster, group } => self.keep_draft(cluster, group, None),
             Effect::SavePlan { name, text } => self.save_plan(&name, text),
             Effect::SaveLog { name, text } => self.save_log(&name, text),
-            Effect::Apply { cluster, plan, mode, why } => self.apply(cluster, *plan, mode, why),
-            Effect::Resume { cluster, change, order, plan, mode, why } => {
-                self.resume(cluster, (change, plan), order, self.options(mode, why));
-            }
+            Effect::Execute { cluster, admitted, mode } => self.execute(cluster, admitted, mode),
             Effect::OperatorCommand { change, order, .. } => {
                 if let Some(at_work) = self.changes.get(&change) {
                     let _ = at_work.orders.send(order.into());
@@ -130,20 +113,11 @@ impl EffectRunner {
             }
             Effect::Login { cluster, host, user, password } => {
                 let (Some(task), inbox) = (self.clusters.get(&cluster), self.inbox.clone()) else { return };
-                let remote = task.cluster.clone();
-                self.spawn(async move {
+                let remote = task.watch.cluster.clone();
+                self.handle.spawn(async move {
                     remote.login(&host, user.clone(), password).await;
                     inbox.send(Msg::LoggedIn { cluster, host, user });
                 });
-            }
-            Effect::RecordExternal { cluster, records } => self.record_external(cluster, records),
-            Effect::RecordEvents { cluster, events } => {
-                let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-                self.spawn(async move { log_events(&task.cluster, &task.swarm(), events).await });
-            }
-            Effect::WatchOn { cluster, swarm } => {
-                let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-                self.spawn(watch_on(task.cluster.clone(), cluster, swarm, self.inbox.clone()));
             }
             // The event loop performs these itself, or its caller.
             Effect::Copy(text) => self.keep_copy(text),
@@ -176,118 +150,67 @@ impl EffectRunner {
         }
         let _ = keeper.await;
         for task in clusters.values() {
-            if let Err(error) = task.cluster.end_watch(&task.swarm()).await {
-                tracing::warn!(%error, "cannot record the end of the watched time");
-            }
+            task.watch.end().await;
         }
     }
 
-    fn connect(&self, cluster: ClusterId) {
+    fn on(&self, cluster: ClusterId, act: impl FnOnce(&ClusterTask)) {
         if let Some(task) = self.clusters.get(&cluster) {
-            task.opened.notify_one();
+            act(task);
         }
     }
 
-    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
-        self.handle.spawn(work)
-    }
-
-    fn record_external(&self, cluster: ClusterId, records: Vec<ChangeRecord>) {
+    fn execute(&mut self, cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy) {
         let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-        self.spawn(async move {
-            if let Err(error) = note(&task.cluster, records).await {
-                tracing::warn!(%error, "cannot record external deploys");
-            }
-        });
-    }
-
-    fn attend(&self, cluster: ClusterId, change: impl FnOnce(&mut OperatorAttention)) {
-        if let Some(task) = self.clusters.get(&cluster) {
-            task.attention.send_modify(change);
-        }
-    }
-
-    /// Asks each host once a minute whether it answers, until the next call for the cluster.
-    fn watch_registries(&mut self, cluster: ClusterId, hosts: BTreeSet<String>) {
-        if let Some(task) = self.pings.remove(&cluster) {
-            task.abort();
-        }
-        let Some(task) = self.clusters.get(&cluster) else { return };
-        let (remote, inbox) = (task.cluster.clone(), self.inbox.clone());
-        let task = self.spawn(async move {
-            let mut wait = PING;
-            loop {
-                tokio::time::sleep(wait).await;
-                wait = PING;
-                // One after another: nobody waits for the answers, and they must not all come at once.
-                for host in &hosts {
-                    let down = remote.ping(host).await.err().map(|why| why.text().into_owned());
-                    // An outage must not wait a minute for its confirmation, nor stay a minute after its end.
-                    wait = if down.is_some() { PING_AFTER_FAILURE } else { wait };
-                    inbox.send(Msg::RegistryPinged { cluster, host: host.clone(), down });
-                }
-            }
-        });
-        self.pings.insert(cluster, task);
-    }
-
-    fn ask(&self, cluster: ClusterId, wants: BTreeSet<FactQuery>) {
-        let Some(task) = self.clusters.get(&cluster) else { return };
-        let (records, others): (BTreeSet<_>, BTreeSet<_>) =
-            wants.into_iter().partition(|want| matches!(want, FactQuery::Record(_)));
-        if !records.is_empty() {
-            self.spawn(read_records(task.cluster.clone(), self.inbox.clone(), cluster, records));
-        }
-        for want in others {
-            let (remote, inbox, swarm) = (task.cluster.clone(), self.inbox.clone(), task.swarm());
-            self.spawn(async move {
-                let asked = want.clone();
-                let answer = match want {
-                    FactQuery::Tasks(service) => {
-                        let histories = observe::histories_of(&remote.docker, std::slice::from_ref(&service)).await;
-                        histories.map(|all| {
-                            all.into_iter().map(|(service, tasks)| Observation::Tasks { service, tasks }).collect()
-                        })
-                    }
-                    FactQuery::Network(id) => remote.docker.observe_network(&id).await.map(|seen| vec![seen]),
-                    FactQuery::Journal => remote.journal.slots().await.map(|slots| vec![Observation::Slots(slots)]),
-                    FactQuery::ExternalDeploys(group) => remote.sightings(&group, &swarm).await.map(|seen| vec![seen]),
-                    FactQuery::Image(_)
-                    | FactQuery::ImageInfo(_)
-                    | FactQuery::Packages(_)
-                    | FactQuery::Tags(_)
-                    | FactQuery::Engine(_)
-                    | FactQuery::Versions
-                    | FactQuery::Record(_)
-                    | FactQuery::Secret { .. }
-                    | FactQuery::Login(_) => {
-                        if let Some(learned) = remote.fact(&want).await {
-                            inbox.send(Msg::QueryAnswered { cluster, learned });
-                        }
-                        return;
-                    }
-                };
-                match answer {
-                    Ok(seen) => inbox.send(Msg::Observed { cluster, seen }),
-                    Err(fault) => {
-                        inbox.send(Msg::QueryFailed { cluster, want: asked, why: fault.to_string() });
-                        inbox.send(notice(Severity::Warning, fault.to_string(), fault.hint()))
-                    }
-                };
-            });
-        }
+        let (change, (orders, given)) = (change_id(&admitted), mpsc::unbounded_channel());
+        let runner = ChangeRunner { cluster, task, change: change.clone(), inbox: self.inbox.clone() };
+        let task = self.handle.spawn(runner.carry_out(admitted, ExecuteOptions::new(&self.settings, mode), given));
+        self.changes.insert(change, RunningChange { orders, task });
     }
 
     /// Returns the engine of a cluster.
-    pub(super) fn docker(&self, cluster: ClusterId) -> Option<Docker> {
-        Some(self.clusters.get(&cluster)?.cluster.docker.clone())
+    fn docker(&self, cluster: ClusterId) -> Option<Docker> {
+        Some(self.clusters.get(&cluster)?.watch.cluster.docker.clone())
+    }
+
+    /// Follows the logs of services, in place of those that were followed before.
+    fn follow_logs(&mut self, cluster: ClusterId, log: u64, services: Vec<String>, since: Option<Time>) {
+        self.stop_logs();
+        let Some(docker) = self.docker(cluster) else { return };
+        let inbox = self.inbox.clone();
+        self.logs = Some(self.handle.spawn(async move {
+            let request = LogRequest { services, since, follow: true };
+            let report = |news| {
+                inbox.send(Msg::Log { log, news });
+            };
+            let why = read_logs(&docker, &request, report).await.err().map(|fault| fault.to_string());
+            inbox.send(Msg::LogEnded { log, why });
+        }));
+    }
+
+    /// Reads the last lines of a task.
+    fn read_task_log(&self, cluster: ClusterId, task: String) {
+        let (Some(docker), inbox) = (self.docker(cluster), self.inbox.clone()) else { return };
+        self.handle.spawn(async move {
+            let lines = last_lines(&docker, &task, LAST_LINES).await.map_err(|fault| {
+                if fault.is_not_found() { "the swarm no longer has this task".to_owned() } else { fault.to_string() }
+            });
+            inbox.send(Msg::TaskLog { task, lines });
+        });
+    }
+
+    /// Ends the reading of logs.
+    fn stop_logs(&mut self) {
+        if let Some(logs) = self.logs.take() {
+            logs.abort();
+        }
     }
 
     fn read_files(&mut self, cluster: ClusterId, image: String, abouts: Vec<Arc<ImageInfo>>) {
         self.stop_files();
         let Some(task) = self.clusters.get(&cluster) else { return };
-        let (remote, inbox) = (task.cluster.clone(), self.inbox.clone());
-        self.files = Some(self.spawn(async move {
+        let (remote, inbox) = (task.watch.cluster.clone(), self.inbox.clone());
+        self.files = Some(self.handle.spawn(async move {
             let Ok(reference) = ImageRef::parse(&image) else { return };
             for about in abouts {
                 let tell = |files: ImageFilesState| {
@@ -309,12 +232,12 @@ impl EffectRunner {
     fn drafts(&self, cluster: ClusterId) -> Option<PinDraftStore> {
         let task = self.clusters.get(&cluster)?;
         // Drafts are stored under the cluster's name: the swarm's id is not known before the cluster answers.
-        Some(PinDraftStore::new(self.state.as_ref()?, &task.name, task.cluster.docker.is_read_only()))
+        Some(PinDraftStore::new(self.state.as_ref()?, &task.name, task.watch.cluster.docker.is_read_only()))
     }
 
     fn load_draft(&self, cluster: ClusterId, group: GroupKey) {
         let (drafts, inbox) = (self.drafts(cluster), self.inbox.clone());
-        self.spawn(async move {
+        self.handle.spawn(async move {
             let kept = match drafts {
                 Some(drafts) => drafts.load(&group).await.unwrap_or_default(),
                 None => None,
@@ -328,40 +251,6 @@ impl EffectRunner {
         if let Some(drafts) = self.drafts(cluster) {
             let _ = self.keeping.send(DraftOrder { drafts, group, text });
         }
-    }
-
-    fn apply(&mut self, cluster: ClusterId, plan: Plan, mode: ExecutionPolicy, why: String) {
-        let Some(task) = self.clusters.get(&cluster) else { return };
-        let (change, name, remote) = (new_change(), plan.id.clone(), task.cluster.clone());
-        let start = ExecutionStart::New { plan: Box::new(plan), change: change.clone() };
-        let (orders, given) = mpsc::unbounded_channel();
-        let at_work = ChangeRunner { cluster, plan: name, change: change.clone(), inbox: self.inbox.clone() };
-        let task = self.spawn(at_work.carry_out(remote, start, self.options(mode, why), given));
-        self.changes.insert(change, RunningChange { orders, task });
-    }
-
-    fn resume(
-        &mut self,
-        cluster: ClusterId,
-        (change, plan): (String, String),
-        order: OperatorCommand,
-        options: ExecuteOptions,
-    ) {
-        let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-        let (orders, given) = mpsc::unbounded_channel();
-        let at_work = ChangeRunner { cluster, plan, change: change.clone(), inbox: self.inbox.clone() };
-        let task = self.spawn(async move {
-            let silent = |config: &str| task.silent.lock().unwrap_or_else(PoisonError::into_inner).get(config).copied();
-            match taken_over(&task.cluster, &at_work.change, order, silent).await {
-                Ok(start) => at_work.carry_out(task.cluster.clone(), start, options, given).await,
-                Err((why, hint)) => at_work.refused(why, hint),
-            }
-        });
-        self.changes.insert(change, RunningChange { orders, task });
-    }
-
-    fn options(&self, mode: ExecutionPolicy, why: String) -> ExecuteOptions {
-        ExecuteOptions { mode, settle: self.settle, stuck: self.stuck, by: identity::operator(), why }
     }
 }
 
@@ -384,9 +273,4 @@ async fn keep_drafts(mut queue: mpsc::UnboundedReceiver<DraftOrder>, inbox: MsgS
             inbox.send(notice(Severity::Warning, text, "apply it before you quit: it is only in memory".into()));
         }
     }
-}
-
-pub(super) fn notice(severity: Severity, text: String, hint: String) -> Msg {
-    tracing::info!("{text}; hint: {hint}");
-    Msg::Notice(Notice { at: clock::now(), severity, text, hint })
 }

@@ -4,14 +4,16 @@
 //! never blocks anything else.
 
 use std::io::{self, Write};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
 use super::flow_control::{FlowControl, QUERY};
-use super::terminal::OURS;
+
+/// True while the console owns the terminal; nothing is written to it otherwise.
+pub(super) static OURS: AtomicBool = AtomicBool::new(false);
 
 /// The output of the terminal library: collects the bytes of a frame, and hands it to the writing thread when flushed.
 #[derive(Clone)]

@@ -7,8 +7,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::effects::notice;
-use super::event_loop::MsgSender;
+use super::messages::{MsgSender, notice};
 use pinnace_core::finding::Severity;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
 use pinnace_tui::remembered::RememberedLayout;

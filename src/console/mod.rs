@@ -1,21 +1,18 @@
 //! The running console: the terminal, the loop that receives messages and draws, the effects that it performs, and
 //! recordings of the screen.
 
-mod change_records;
 mod change_runner;
 mod cluster_task;
 mod effects;
 pub mod event_loop;
-mod external_deploys;
 mod flow_control;
 mod frame_backend;
 pub mod frame_encoder;
 mod frame_scheduler;
 mod frame_writer;
 mod layout_file;
-mod logs;
+mod messages;
 pub mod player;
-mod recorder;
 mod replay;
 mod screen_recorder;
 pub mod screen_recording;
@@ -24,8 +21,7 @@ pub mod terminal;
 pub mod terminal_input;
 mod written_files;
 
+pub use cluster_task::ConsoleCluster;
 pub use effects::EffectRunner;
-pub use recorder::record;
-pub(crate) use recorder::record_while;
 pub use replay::replay;
-pub use start::{ConsoleCluster, ConsoleSetup, console, demo};
+pub use start::{ConsoleSetup, console, demo, record};

@@ -8,8 +8,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use super::effects::notice;
-use super::event_loop::MsgSender;
+use super::messages::{MsgSender, notice};
 use crate::background_writer::{BackgroundWriter, Unwritten};
 use pinnace_core::finding::Severity;
 use pinnace_core::size::size;

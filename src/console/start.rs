@@ -6,35 +6,25 @@ use std::path::{Path, PathBuf};
 
 use tokio::runtime::Handle;
 
+use super::cluster_task::ConsoleCluster;
 use super::effects::EffectRunner;
 use super::event_loop::{self, MsgQueue, MsgSender};
 use super::layout_file;
 use super::screen_recorder::ScreenRecorder;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
-use crate::program_log;
+use crate::{program_log, recorder};
 use pinnace_core::finding::Severity;
+use pinnace_core::world::World;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_tui::config::{ColorDepth, Config, ConfigWarning};
 use pinnace_tui::last_lines::LeftChanges;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{ClusterState, Notice, State, WriteProtection};
+use pinnace_tui::state::{ClusterState, Notice, State};
 use pinnace_tui::tour::Tour;
 use pinnace_tui::update::take_in;
 use tokio::task::spawn_blocking;
-
-/// One of the clusters that the console opens with.
-pub struct ConsoleCluster {
-    /// The name on the screen; drafts are stored under it.
-    pub name: String,
-    /// The cluster's handle.
-    pub cluster: pinnace_engine::cluster::Cluster,
-    /// The restrictions on changes to this cluster.
-    pub guard: WriteProtection,
-    /// True to connect at once; else the console connects when the operator opens the cluster.
-    pub is_open: bool,
-}
 
 /// The arguments of the console.
 pub struct ConsoleSetup {
@@ -72,6 +62,20 @@ pub async fn demo(parts: ConsoleSetup) -> io::Result<()> {
     shown(parts, Some(Tour::default())).await
 }
 
+/// Watches the first cluster without a screen, and records what a console would. `look` receives the cluster after each change.
+/// Ends on SIGTERM, SIGINT, SIGHUP and SIGQUIT.
+///
+/// # Errors
+/// If the signals cannot be received.
+pub async fn record(parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
+    let Some(first) = parts.clusters.into_iter().next() else { return Ok(()) };
+    let look = |world: &World| {
+        look(world);
+        true
+    };
+    recorder::record_while(first.cluster.with_state(parts.state), &parts.config.settings, first.guard, look).await
+}
+
 async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
     let handle = Handle::current();
     // The loop blocks while it waits for messages, so it runs on a thread of its own.
@@ -93,7 +97,7 @@ pub(super) fn color_depth() -> ColorDepth {
     ColorDepth::detect(|name| env::var_os(name).map(|value| value.to_string_lossy().into_owned()))
 }
 
-fn recorder(path: &Path, inbox: &MsgSender) -> io::Result<ScreenRecorder> {
+fn screen_recorder(path: &Path, inbox: &MsgSender) -> io::Result<ScreenRecorder> {
     let started = ScreenRecorder::start(path, event_loop::size()?, inbox.clone());
     started.map_err(|error| io::Error::other(format!("cannot record to {}: {error}", path.display())))
 }
@@ -123,7 +127,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     let depth = color_depth();
     let (inbox, messages) = MsgSender::new();
     // A mistake in the file's name is reported while there is no screen yet.
-    let recorder = parts.record.as_ref().map(|path| recorder(path, &inbox)).transpose()?;
+    let recorder = parts.record.as_ref().map(|path| screen_recorder(path, &inbox)).transpose()?;
     let mut screen = ConsoleTerminal::enter(depth)?;
     if let Some(recorder) = recorder {
         screen.record(recorder);

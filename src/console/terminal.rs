@@ -24,11 +24,9 @@ use pinnace_tui::state::State;
 use pinnace_tui::view as ui;
 
 use super::frame_backend::FrameBackend;
-use super::frame_writer::FrameWriter;
+use super::frame_writer::{FrameWriter, OURS};
 use super::screen_recorder::ScreenRecorder;
 
-/// True while the console owns the terminal; nothing is written to it otherwise.
-pub(super) static OURS: AtomicBool = AtomicBool::new(false);
 /// The thread that draws; only a panic of this thread ends the console.
 static DRAWS: OnceLock<ThreadId> = OnceLock::new();
 

@@ -12,8 +12,8 @@ use pinnace_tui::config::Key;
 use pinnace_tui::mouse::MouseInput;
 use pinnace_tui::msg::Msg;
 
-use super::event_loop::MsgSender;
 use super::flow_control::ANSWER;
+use super::messages::MsgSender;
 
 const ESC: u8 = 0x1b;
 /// The time for the rest of an escape sequence that was cut apart on its way.

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use super::effects::{EffectRunner, notice};
+use super::effects::EffectRunner;
+use super::messages::notice;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};

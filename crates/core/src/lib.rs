@@ -2,6 +2,7 @@
 
 #![deny(missing_docs)]
 
+pub mod admission;
 mod base_system;
 pub mod change;
 pub mod check;
@@ -24,6 +25,7 @@ pub mod placement_diagnosis;
 pub mod plan;
 pub mod problem;
 pub mod product;
+pub mod recording;
 pub mod redacted;
 pub mod registry;
 mod release;
@@ -32,6 +34,7 @@ pub mod sample;
 pub mod sanitize;
 pub mod secret_reference;
 pub mod selector;
+pub mod settings;
 pub mod size;
 pub mod swarm;
 mod tag_scheme;

@@ -38,15 +38,15 @@ const PATIENCE_WITH_TAG: Duration = Duration::from_secs(20);
 /// before.
 const ROUNDS: usize = 12;
 
-impl Cluster {
-    /// Reads the complete task history of these services.
-    async fn learn_tasks(&self, world: &mut World, ids: &[String]) -> Result<(), DockerError> {
-        for (service, tasks) in histories_of(&self.docker, ids).await? {
-            world.apply(Observation::Tasks { service, tasks }, self.docker.clock().now());
-        }
-        Ok(())
-    }
+/// The answer to queries.
+pub(crate) enum Answer {
+    /// What the swarm said, for the world.
+    Observed(Vec<Observation>),
+    /// A fact about an image, a login, a secret or the version manifest.
+    Learned(FactUpdate),
+}
 
+impl Cluster {
     /// Makes a draft, and resolves the planner's queries until none is left.
     ///
     /// # Errors
@@ -130,77 +130,71 @@ impl Cluster {
         world: &mut World,
         facts: &mut Facts,
     ) -> Result<(), DockerError> {
-        let tasks = wants.iter().filter_map(|want| match want {
-            FactQuery::Tasks(service) => Some(service.clone()),
-            _ => None,
-        });
-        let tasks: Vec<String> = tasks.collect();
-        let records = wants.iter().filter_map(|want| match want {
-            FactQuery::Record(change) => Some(change.clone()),
-            _ => None,
-        });
-        let records: Vec<String> = records.collect();
-        let swarm = world.engine.swarm.clone();
-        let asked = wants.iter().filter(|want| want.is_for_cluster()).cloned().collect::<Vec<_>>();
-        let swarm = &swarm;
-        let reads =
-            futures_util::stream::iter(asked).map(|want| async move { self.observe_answer(&want, swarm).await });
-        let answers: Vec<_> = reads.buffered(AT_ONCE).collect().await;
-        for seen in answers {
-            if let Some(seen) = seen? {
-                world.apply(seen, self.docker.clock().now());
+        let asked = wants.iter().filter(|want| want.is_for_cluster()).cloned();
+        let (records, others): (Vec<_>, Vec<_>) = asked.partition(|want| matches!(want, FactQuery::Record(_)));
+        let (tasks, others): (Vec<_>, Vec<_>) =
+            others.into_iter().partition(|want| matches!(want, FactQuery::Tasks(_)));
+        let swarm = &world.engine.swarm.clone();
+        let reads = futures_util::stream::iter(others).map(|want| async move { self.answer(&[want], swarm).await });
+        let mut take = |answer| match answer {
+            Answer::Observed(all) => {
+                all.into_iter().for_each(|seen| drop(world.apply(seen, self.docker.clock().now())))
             }
+            Answer::Learned(learned) => facts.take(learned),
+        };
+        for answer in reads.buffered(AT_ONCE).collect::<Vec<_>>().await {
+            take(answer?);
         }
         // A record belongs to a slot, so the slots come first.
-        for seen in self.journal.observe_records(&records).await? {
-            world.apply(seen, self.docker.clock().now());
-        }
-        self.learn_tasks(world, &tasks).await?;
+        take(self.answer(&records, swarm).await?);
+        take(self.answer(&tasks, swarm).await?);
         self.learn_facts(wants.iter().filter(|want| !want.is_for_cluster()).cloned().collect(), facts).await;
         Ok(())
     }
 
-    /// Answers a query about slots, external deploys or a network; `None` for queries of other kinds.
-    async fn observe_answer(&self, want: &FactQuery, swarm: &str) -> Result<Option<Observation>, DockerError> {
-        Ok(Some(match want {
-            FactQuery::Network(id) => self.docker.observe_network(id).await?,
-            FactQuery::ExternalDeploys(group) => self.sightings(group, swarm).await?,
-            FactQuery::Journal => Observation::Slots(self.journal.slots().await?),
-            _ => return Ok(None),
-        }))
-    }
-
     async fn learn_facts(&self, wants: BTreeSet<FactQuery>, facts: &mut Facts) {
         let wants = facts.ask(&wants, self.docker.clock().now());
-        let asked = futures_util::stream::iter(wants).map(|want| async move { self.fact(&want).await });
+        let asked = futures_util::stream::iter(wants).map(|want| async move { self.answer(&[want], "").await });
         let answers: Vec<_> = asked.buffer_unordered(AT_ONCE).collect().await;
-        for learned in answers.into_iter().flatten() {
-            facts.take(learned);
+        for answer in answers {
+            if let Ok(Answer::Learned(learned)) = answer {
+                facts.take(learned);
+            }
         }
     }
 
-    /// Resolves a query about an image, a repository, a login, a secret or the version manifest; `None` for queries of
-    /// other kinds.
-    pub async fn fact(&self, want: &FactQuery) -> Option<FactUpdate> {
-        Some(match want.clone() {
-            FactQuery::Image(text) => FactUpdate::Image(text.clone(), self.image(&text).await),
-            FactQuery::ImageInfo(text) => FactUpdate::ImageInfo(text.clone(), self.image_info(&text).await),
-            FactQuery::Packages(text) => FactUpdate::Packages(text.clone(), self.packages(&text).await),
-            FactQuery::Tags(text) => FactUpdate::Tags(text.clone(), self.tags(&text).await),
-            FactQuery::Engine(text) => FactUpdate::Engine(text.clone(), self.engine(&text).await),
-            FactQuery::Versions => FactUpdate::Versions(self.versions().await),
-            FactQuery::Login(host) => FactUpdate::Login(host.clone(), self.login_for(&host).await),
+    /// Answers one query, or several for records or several for tasks, which one call reads together.
+    ///
+    /// # Errors
+    /// Fails if the cluster does not answer; the failure of a registry is a fact.
+    pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
+        let ids = wants.iter().filter_map(|want| match want {
+            FactQuery::Record(id) | FactQuery::Tasks(id) => Some(id.clone()),
+            _ => None,
+        });
+        let ids: Vec<String> = ids.collect();
+        let (seen, learned) = (|seen| Answer::Observed(vec![seen]), Answer::Learned);
+        let Some(want) = wants.first() else { return Ok(Answer::Observed(Vec::new())) };
+        Ok(match want {
+            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&ids).await?),
+            FactQuery::Tasks(_) => {
+                let all = histories_of(&self.docker, &ids).await?.into_iter();
+                Answer::Observed(all.map(|(service, tasks)| Observation::Tasks { service, tasks }).collect())
+            }
+            FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
+            FactQuery::ExternalDeploys(group) => seen(self.sightings(group, swarm).await?),
+            FactQuery::Journal => seen(Observation::Slots(self.journal.slots().await?)),
+            FactQuery::Image(text) => learned(FactUpdate::Image(text.clone(), self.image(text).await)),
+            FactQuery::ImageInfo(text) => learned(FactUpdate::ImageInfo(text.clone(), self.image_info(text).await)),
+            FactQuery::Packages(text) => learned(FactUpdate::Packages(text.clone(), self.packages(text).await)),
+            FactQuery::Tags(text) => learned(FactUpdate::Tags(text.clone(), self.tags(text).await)),
+            FactQuery::Engine(text) => learned(FactUpdate::Engine(text.clone(), self.engine(text).await)),
+            FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
+            FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
             FactQuery::Secret { kind, id, .. } => {
                 let exists =
-                    self.docker.has_secret(kind, &id).await.map_err(|fault| LookupError::Other(fault.to_string()));
-                FactUpdate::Secret(want.clone(), self.learned(exists, FactSource::Engine))
-            }
-            FactQuery::Tasks(_)
-            | FactQuery::Record(_)
-            | FactQuery::Journal
-            | FactQuery::ExternalDeploys(_)
-            | FactQuery::Network(_) => {
-                return None;
+                    self.docker.has_secret(*kind, id).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                learned(FactUpdate::Secret(want.clone(), self.learned(exists, FactSource::Engine)))
             }
         })
     }
@@ -232,7 +226,7 @@ impl Cluster {
     }
 
     /// Lists the tags of a repository.
-    async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
+    pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
         let answer = match ImageRef::parse(text) {
             Ok(image) => self.registry().await.tags(&image).await.map(Arc::new),
             Err(error) => Err(LookupError::Other(error.to_string())),

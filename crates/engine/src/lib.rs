@@ -16,5 +16,6 @@ pub mod pin_drafts;
 pub mod private_files;
 pub mod registry;
 pub mod version_manifest;
+pub mod watch;
 
 pub use http::install_crypto;

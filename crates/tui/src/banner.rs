@@ -83,7 +83,7 @@ pub(crate) fn problem(state: &State, cluster: ClusterId) -> Option<Banner> {
         let hint = "compare with `docker service ls` and `docker node ls`; a newer pinnace may understand them";
         return Some(Banner { cause: text.clone(), text, hint: hint.to_owned() });
     }
-    let Some((host, outage)) = cluster.registry_outage() else { return limit };
+    let Some((host, outage)) = cluster.recorder.registries.outage() else { return limit };
     let earlier = if outage.is_least { " or earlier" } else { "" };
     let since = outage.since.clock(state.offset);
     Some(Banner {

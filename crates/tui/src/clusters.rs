@@ -2,9 +2,10 @@
 
 use std::ops::{Index, IndexMut};
 
-use crate::config::{ClusterSettings, Settings};
-use crate::state::{ClusterState, State, WriteProtection};
+use crate::state::{ClusterState, State};
+use pinnace_core::admission::Guard;
 use pinnace_core::sanitize::clean;
+use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
 
 /// The id of a cluster. It is assigned at the start and does not change while the console runs.
@@ -67,10 +68,7 @@ impl Clusters {
         let world = &self[id].world;
         let swarms: Vec<String> = world.refused_swarms.iter().chain([&world.engine.swarm]).cloned().collect();
         for swarm in swarms.into_iter().filter(|swarm| !swarm.is_empty()) {
-            let tables: Vec<_> =
-                settings.clusters.iter().filter(|table| table.swarm.as_ref() == Some(&swarm)).collect();
-            let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
-            let configured = WriteProtection::of(settings, &tables, &names);
+            let configured = settings.protection_of_swarm(&swarm);
             let guard_for = |one: &ClusterState| match &one.world {
                 world if world.engine.swarm == swarm => Some(one.guard),
                 // What it shares with the entries of its own swarm says nothing about another one.
@@ -95,20 +93,6 @@ impl Clusters {
     }
 }
 
-impl WriteProtection {
-    /// Returns the strictest protection of a cluster, by its tables in the configuration and the guards for its names.
-    pub fn of(settings: &Settings, tables: &[&ClusterSettings], names: &[String]) -> Self {
-        let guards = || settings.guards.iter().filter(|guard| names.iter().any(|name| guard.is_for(name)));
-        if tables.iter().any(|table| table.read_only) || guards().any(|guard| guard.read_only) {
-            Self::ReadOnly
-        } else if tables.iter().any(|table| table.protected) || guards().any(|guard| guard.protected) {
-            Self::Protected
-        } else {
-            Self::None
-        }
-    }
-}
-
 impl Index<ClusterId> for Clusters {
     type Output = ClusterState;
 
@@ -125,6 +109,12 @@ impl IndexMut<ClusterId> for Clusters {
 }
 
 impl State {
+    /// Returns what the configuration says about writes to a cluster.
+    pub(crate) fn guard(&self, cluster: ClusterId) -> Guard<'_> {
+        let cluster = &self.clusters[cluster];
+        Guard { settings: &self.config.settings, cluster: &cluster.name, protection: cluster.guard }
+    }
+
     /// Returns the name of a group for a message; with its cluster if another one could be meant.
     pub(crate) fn name_of(&self, cluster: ClusterId, group: &GroupKey) -> String {
         let name = clean(&group.name);
@@ -136,7 +126,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::EndpointSetting;
+    use pinnace_core::settings::{ClusterSettings, EndpointSetting, WriteProtection};
     use pinnace_core::time::Time;
     use pinnace_core::world::Observation;
 

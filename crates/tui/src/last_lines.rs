@@ -1,7 +1,8 @@
 //! The lines that the console prints after it has closed its screen: what becomes of the changes that were running.
 
 use pinnace_core::change::Question;
-use pinnace_core::sanitize::{clean, quoted};
+use pinnace_core::sanitize::clean;
+use pinnace_core::settings::cluster_option;
 
 use crate::clusters::ClusterId;
 use crate::screens::change::lookup::at_work;
@@ -47,18 +48,6 @@ impl LeftChanges {
             Some((cluster, state.name_of(*id, &change.plan.group), change))
         })
     }
-}
-
-/// Returns the options by which a command line selects a cluster, by its name, and its journal; empty for Docker's default
-/// context and a journal in the swarm.
-pub fn cluster_option(name: &str, has_local_journal: bool) -> String {
-    let journal = if has_local_journal { " --journal disk" } else { "" };
-    let cluster = match name {
-        "default" => String::new(),
-        address if address.contains("://") => format!(" --host {}", quoted(address)),
-        name => format!(" --context {}", quoted(name)),
-    };
-    format!("{cluster}{journal}")
 }
 
 fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> String {

@@ -19,7 +19,6 @@ pub mod msg;
 mod permanent_fix;
 mod pinned_image_facts;
 pub mod reading_time;
-mod registry_outages;
 pub mod remembered;
 mod rollback_target;
 pub mod screens;

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::config::Key;
+use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::image::Digest;
-use pinnace_core::journal::ExternalEvent;
 use pinnace_core::logs::{LogEntry, LogNews};
-use pinnace_core::plan::{ChangeRecord, Plan};
+use pinnace_core::recording::Recording;
 use pinnace_core::redacted::Redacted;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::{FactUpdate, ImageFilesState, ImageInfo};
@@ -252,28 +252,9 @@ pub enum Effect {
         /// The file's text.
         text: String,
     },
-    /// Applies a plan; answered by [`Msg::ChangeStarted`] or [`Msg::ChangeRefused`].
-    Apply {
-        cluster: ClusterId,
-        plan: Box<Plan>,
-        /// The execution mode.
-        mode: ExecutionPolicy,
-        /// The operator's reason, for the journal.
-        why: String,
-    },
-    /// Takes over a change that was left unfinished, with this order; answered like [`Effect::Apply`].
-    Resume {
-        cluster: ClusterId,
-        /// The change's id.
-        change: String,
-        order: OperatorCommand,
-        /// The id of the change's plan, for the answer.
-        plan: String,
-        /// The execution mode from now on.
-        mode: ExecutionPolicy,
-        /// The operator's reason for taking it over, for the journal; may be empty.
-        why: String,
-    },
+    /// Applies a plan, or takes over a change that was left unfinished; answered by [`Msg::ChangeStarted`] or
+    /// [`Msg::ChangeRefused`].
+    Execute { cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy },
     /// Sends an order to a running change.
     OperatorCommand {
         cluster: ClusterId,
@@ -291,22 +272,10 @@ pub enum Effect {
         /// The password or an access token.
         password: Redacted,
     },
-    /// Records external deploys on this machine.
-    RecordExternal {
-        cluster: ClusterId,
-        /// The records, one for each group; each still without an id and a name.
-        records: Vec<ChangeRecord>,
-    },
-    /// Records events of the cluster that no change explains on this machine.
-    RecordEvents { cluster: ClusterId, events: Vec<ExternalEvent> },
+    /// Records on this machine what happened in a cluster, or that it is being watched.
+    Record { cluster: ClusterId, recording: Recording },
     /// Saves the layout of the console for the next one.
     SaveLayout(String),
-    /// Records on this machine that the cluster is being watched; answered by [`Observation::Unwatched`].
-    WatchOn {
-        cluster: ClusterId,
-        /// The swarm's id.
-        swarm: String,
-    },
     /// Copies a text to the operator's clipboard.
     Copy(String),
     /// Redraws the whole screen.

@@ -1,22 +1,22 @@
 //! The complete state of the console; drawing depends on nothing else.
 
 use crate::clusters::{ClusterId, Clusters};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::action::KeyContext;
 use crate::config::{Config, Key};
-pub use crate::registry_outages::RegistryOutage;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::plural;
+use pinnace_core::recording::{IN_USE, Recorder, reads_closely};
 use pinnace_core::registry::Facts;
 use pinnace_core::sanitize::{clean, cut};
+pub use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::HealthState;
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
 pub use crate::dialogs::state::{ActionToConfirm, Confirmation, Dialog, FooterInput, TextDialog};
-use crate::external_deploys::ExternalDeployCheckpoint;
 use crate::layout::{DetailsPlace, TerminalSize};
 use crate::mouse::MouseState;
 use crate::msg::Effect;
@@ -31,11 +31,6 @@ use crate::screens::fleet::state::{FleetState, FocusedPane};
 use crate::screens::plan::group_queue::GroupQueue;
 use crate::tour::Tour;
 use crate::update::DirtyFlags;
-
-/// The time after the last key during which the operator counts as active.
-const IN_USE: Duration = Duration::from_secs(15 * 60);
-/// The time after the last key during which a cluster is read every few seconds although nothing happens in it.
-const READ_CLOSELY: Duration = Duration::from_secs(2 * 60);
 
 /// The state of the console.
 #[derive(Clone, Debug)]
@@ -106,7 +101,7 @@ impl State {
     pub fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
         let known = |one: ClusterState| ClusterState {
             facts: one.facts.with_contracts(&config.contracts).with_bases(&config.settings.bases),
-            world: one.world.with_stuck_time(std::time::Duration::from_secs(config.settings.stuck_seconds.into())),
+            world: one.world.with_stuck_time(config.settings.stuck()),
             ..one
         };
         let clusters = Clusters::new(clusters.into_iter().map(known).collect());
@@ -162,7 +157,7 @@ impl State {
     /// Returns whether the counts of a cluster are read every few seconds, not every minute: shortly after a key, and for longer
     /// while something is wrong or changes in it.
     pub(crate) fn reads_closely(&self, one: &ClusterState) -> bool {
-        self.unused_for() < READ_CLOSELY || (self.is_in_use() && one.is_busy())
+        reads_closely(&one.world, self.unused_for())
     }
 
     /// Returns the cluster that is shown.
@@ -232,20 +227,12 @@ pub struct ClusterState {
     pub own_guard: Option<WriteProtection>,
     /// True if the changes are journaled on this machine, and not in the swarm.
     pub has_local_journal: bool,
-    /// The registries that did not answer, by host.
-    pub unreachable: BTreeMap<String, RegistryOutage>,
-    /// The hosts of the registries that answered this console.
-    pub answered: BTreeSet<String>,
-    /// The hosts of the registries that services run from, as last requested to be watched.
-    pub watched: BTreeSet<String>,
-    /// Set if the services may run from other registries than when these hosts were found.
-    pub has_new_services: bool,
     /// The changes that this console carries out or carried out, newest last.
     pub local_changes: Vec<LocalChange>,
     /// The logs that were read of tasks that failed in changes.
     pub failed_logs: FailedTaskLogs,
-    /// The progress of recording external deploys.
-    pub noted: ExternalDeployCheckpoint,
+    /// What is recorded of the cluster, and whether its registries answer.
+    pub recorder: Recorder,
     /// True once the operator opened the cluster from the list of all clusters.
     pub is_wanted: bool,
 }
@@ -282,13 +269,9 @@ impl ClusterState {
             guard: WriteProtection::None,
             own_guard: None,
             has_local_journal: false,
-            unreachable: BTreeMap::new(),
-            answered: BTreeSet::new(),
-            watched: BTreeSet::new(),
-            has_new_services: true,
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
-            noted: ExternalDeployCheckpoint::default(),
+            recorder: Recorder::default(),
             is_wanted: false,
         }
     }
@@ -306,17 +289,6 @@ impl ClusterState {
         Some((worst, format!("{count} {word}")))
     }
 
-    /// Returns whether something is wrong or changes in the cluster.
-    fn is_busy(&self) -> bool {
-        // What no longer exists does not change.
-        let is_quiet = |health: HealthState| {
-            let is_changing = health.is_trouble() || matches!(health, HealthState::Updating | HealthState::Starting);
-            !is_changing || health == HealthState::Missing
-        };
-        self.world.histories().any(|history| history.unfinished().is_some())
-            || !self.world.states().all(|(state, _)| is_quiet(state))
-    }
-
     /// Marks the cluster as not connected: it is listed, and connects when the operator opens it.
     #[must_use]
     pub fn closed(mut self) -> Self {
@@ -327,17 +299,6 @@ impl ClusterState {
 
 /// The longest word for a state beside the name of a cluster, in cells.
 const SHORT: usize = 8;
-
-/// The protection of a cluster against changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum WriteProtection {
-    /// Changes are allowed.
-    None,
-    /// Changes are allowed after an additional confirmation.
-    Protected,
-    /// Changes are not allowed.
-    ReadOnly,
-}
 
 /// A message to the operator with a recommended action.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,32 +5,29 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::plan_goal::{self, DriftChoice};
+use super::plan_goal;
 use super::planning::{self, PlanWithInput};
-use crate::cli::Exit;
-use crate::cli::args::{OnFailureArg, PinEditArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
-use crate::cli::connect::cluster_guard;
-use crate::cli::connect::session::{CliContext, Failure, Session, usage};
+use crate::cli::args::{DriftChoice, OnFailureArg, PinEditArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
+use crate::cli::connect::cluster_guard::{admit_change, consent};
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure, usage};
+use pinnace_core::admission::{Admitted, Need};
 use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, ExecutionPolicy, OnFailure as Rule, OperatorCommand, Progress, SentCommand,
-    UnitProgress, UnitStep,
+    ChangeEvent, ChangeEventKind, OnFailure, OperatorCommand, Progress, SentCommand, UnitProgress, UnitStep,
 };
-use pinnace_core::finding::{Code, Severity};
+use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Consent, Goal, PlanDraft, RedeployImage, RollbackChoice, Scope, plural};
-use pinnace_core::plan::{Plan, PlanKind, Unit, UnitAction, UnitObject};
+use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, Scope};
+use pinnace_core::plan::{Plan, PlanKind, Unit, UnitObject};
 use pinnace_core::selector;
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::settings::default_policy;
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
-use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute, new_change};
-use pinnace_engine::identity;
-
-/// Formats a count with its noun: `3 units`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {}", plural(count, noun))
-}
+use pinnace_engine::execute::{
+    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
+};
 
 /// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
 pub async fn apply(
@@ -49,13 +46,19 @@ pub async fn apply(
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
         }
         let drawn = PlanWithInput::from_file(&session, &mut world, Path::new(group)).await?;
-        return carry_out(&session, drawn.draft, how, json).await;
+        // A stale plan is not even shown.
+        let needs = drawn.request().needs(session.own_guard(), &consent(how));
+        if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
+            let hint = format!("plan again: `pinnace plan {} --out FILE`", drawn.draft.plan.group);
+            return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
+        }
+        return carry_out(&session, &drawn, how, json).await;
     }
     let group = selector::group(&world, group)?;
     let (goal, mut edited) = plan_goal::goal(&session, &mut world, group, (edit, settle)).await?;
     let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
     edited.remarked(&mut drawn.draft.plan);
-    carry_out(&session, drawn.draft, how, json).await
+    carry_out(&session, &drawn, how, json).await
 }
 
 /// Plans a rollback and applies it.
@@ -97,17 +100,17 @@ async fn towards(
     if how.dry_run || how.out.is_some() {
         return drawn.show(&session, how.out.as_deref(), how.json);
     }
-    carry_out(&session, drawn.draft, &how.apply, how.json).await
+    carry_out(&session, &drawn, &how.apply, how.json).await
 }
 
 /// Applies a plan, unless it has nothing to do or something forbids it.
 pub async fn carry_out(
     session: &Session,
-    draft: PlanDraft,
+    drawn: &PlanWithInput,
     how: &SharedApplyArgs,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let plan = &draft.plan;
+    let plan = &drawn.draft.plan;
     if !json {
         session.out.plan(plan);
     }
@@ -117,82 +120,59 @@ pub async fn carry_out(
         }
         return Ok(Exit::Done);
     }
-    let guarded = cluster_guard::plan_obstacle(session, plan, how).await;
-    if let Some(exit) = guarded.or_else(|| obstacle(&session.out, &draft, how)) {
-        if json {
-            session.out.json(&serde_json::json!({ "plan": plan, "outcome": "not-started" }));
+    match admit_change(session, drawn.request(), how).await {
+        Ok(admitted) => follow(session, admitted, how, json).await,
+        Err(refusal) => {
+            let exit = refusal.report(&session.out);
+            if json {
+                session.out.json(&serde_json::json!({ "plan": plan, "outcome": "not-started" }));
+            }
+            Ok(exit)
         }
-        return Ok(exit);
     }
-    let by = identity::operator();
-    let start = ExecutionStart::New { plan: Box::new(draft.plan.clone()), change: new_change() };
-    let options = options(session, &plan.group, how, by);
-    follow(session, plan, start, options, json).await
 }
 
-/// Prints why a plan must not be applied to the error stream, and returns the exit code; `None` if it may be applied.
-fn obstacle(out: &Out, draft: &PlanDraft, how: &SharedApplyArgs) -> Option<Exit> {
-    let plan = &draft.plan;
-    let blocked = plan.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
-    let active = plan.active().count();
-    if blocked > 0 && active > 0 && !how.partial {
-        let text = format!("not started: errors block {} of {}", counted(blocked, "unit"), blocked + active);
-        out.failure(&text, "read the errors: each names what to do first; `--partial` applies the others");
-        return Some(Exit::Choice);
-    }
-    let why = draft.obstacle(Consent { warnings: how.ack.warnings, unchecked: how.ack.unverified })?;
-    let errors = plan.count(Severity::Error) > 0;
-    let hint = match plan.unchecked().next() {
-        _ if errors => "read the errors: each names what to do first",
-        Some(_) if !how.ack.unverified => "it ran here before: add `--unverified` to roll back without its registry",
-        _ if !how.step
-            && plan
-                .findings
-                .iter()
-                .any(|found| found.is(Code::RolesUnknown) && found.severity == Severity::Warning) =>
-        {
-            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each member"
-        }
-        _ => "read the warnings; add `--ack` to acknowledge them",
+/// Returns the options for applying a change: the defaults for its group, and the flags over them.
+fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs) -> ExecuteOptions {
+    let mut options = ExecuteOptions::new(&session.config.settings, default_policy(group, false));
+    options.mode.step = how.step;
+    options.mode.on_failure = match how.on_failure {
+        Some(OnFailureArg::RollBackAll) => OnFailure::RollBackAll,
+        Some(OnFailureArg::RollBackUnit) => OnFailure::RollBackUnit,
+        Some(OnFailureArg::Stop) => OnFailure::Stop,
+        Some(OnFailureArg::Continue) => OnFailure::Continue,
+        None => options.mode.on_failure,
     };
-    out.failure(&format!("not started: {why}"), hint);
-    Some(if errors { Exit::Trouble } else { Exit::Choice })
+    options.settle = how.settle.map_or(options.settle, Duration::from_secs);
+    options.stuck = how.stuck.map_or(options.stuck, Duration::from_secs);
+    options
 }
 
-/// Returns the options for applying a change, from the flags, the kind of group and the settings.
-pub fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs, by: String) -> ExecuteOptions {
-    let on_failure = match (how.on_failure, group.kind) {
-        (Some(OnFailureArg::RollBackAll), _) | (None, GroupKind::Stack | GroupKind::Service) => Rule::RollBackAll,
-        (Some(OnFailureArg::RollBackUnit), _) | (None, GroupKind::Database) => Rule::RollBackUnit,
-        // What a drain moved does not come back with the availability: only a person can decide.
-        (Some(OnFailureArg::Stop), _) | (None, GroupKind::Nodes) => Rule::Stop,
-        (Some(OnFailureArg::Continue), _) => Rule::Continue,
+/// Explains why a change cannot be taken over.
+pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
+    let (why, hint) = match refusal {
+        TakeoverRefusal::Fault(fault) => return fault.into(),
+        TakeoverRefusal::Gone => {
+            ("is no longer in the journal".to_owned(), "run `pinnace history` to list the changes")
+        }
+        TakeoverRefusal::NoRecord => (
+            "has no record: its plan is not known".to_owned(),
+            "run `pinnace journal check`: it says how to get the record back, or how to end the change",
+        ),
+        TakeoverRefusal::OwnerAlive(by) => {
+            (format!("is still running: {by} is applying it"), "watch it in the console, or stop it there")
+        }
     };
-    let settings = &session.config.settings;
-    let settle = how.settle.unwrap_or_else(|| settings.settle_seconds.into());
-    let stuck = how.stuck.unwrap_or_else(|| settings.stuck_seconds.into());
-    ExecuteOptions {
-        mode: ExecutionPolicy { on_failure, step: how.step, asks: false },
-        settle: Duration::from_secs(settle),
-        stuck: Duration::from_secs(stuck),
-        by,
-        why: how.reason.clone(),
-    }
+    Failure { message: format!("change {change} {why}"), hint: hint.to_owned(), exit: Exit::Choice }
 }
 
 /// Applies a change and prints its events. A signal lets the current unit finish and detaches the change.
-pub async fn follow(
-    session: &Session,
-    plan: &Plan,
-    start: ExecutionStart,
-    options: ExecuteOptions,
-    json: bool,
-) -> Result<Exit, Failure> {
+pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs, json: bool) -> Result<Exit, Failure> {
+    let (change, plan) = (change_id(&admitted), &admitted.plan().clone());
+    let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
+    let start = start.map_err(|refusal| not_taken_over(&change, refusal))?;
+    let options = options(session, &plan.group, how);
     session.warn_of_the_journal();
-    let change = match &start {
-        ExecutionStart::New { change, .. } => change.clone(),
-        ExecutionStart::Resume { slot, .. } => slot.change.clone(),
-    };
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();
     let control = ChangeChannels { orders: inbox, events: send };

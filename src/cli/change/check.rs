@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::pin_edit::{self, EditedPinDoc};
-use crate::cli::Exit;
 use crate::cli::args::PinEditArgs;
-use crate::cli::connect::session::{CliContext, Failure, Session, usage};
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::finding::{Code, Finding, Severity, gathered};
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::{check, pins, selector};
@@ -43,7 +43,7 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     if json {
         session.out.json(&json!({ "group": group, "findings": findings }));
     } else if findings.is_empty() {
-        session.out.line(&format!("{group}: {} checked, no findings", super::apply::counted(doc.pins.len(), "pin")));
+        session.out.line(&format!("{group}: {} checked, no findings", crate::cli::out::counted(doc.pins.len(), "pin")));
     } else {
         session.out.findings(&findings);
     }

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::config_files::LARGEST;
-use crate::cli::connect::session::{Failure, Session, usage};
+use crate::cli::connect::session::Session;
+use crate::cli::{Failure, usage};
 use pinnace_core::check::{first_names, members};
 use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::pins::{self, PinScope};

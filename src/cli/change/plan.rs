@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use super::plan_goal::{self, DriftChoice};
+use super::plan_goal;
 use super::planning::PlanWithInput;
-use crate::cli::Exit;
-use crate::cli::args::{PinEditArgs, PlanArgs};
-use crate::cli::connect::session::{CliContext, Failure, Session};
+use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
 use pinnace_core::selector;
 
 /// Prints the plan, and saves it to `out` if given; an error among its findings is exit code 1.

@@ -1,23 +1,12 @@
 //! The goal of `plan` and `apply`: an edit of the pins, or the resolution of drift.
 
-use clap::ValueEnum;
-
 use super::pin_edit::{self, EditedPinDoc};
-use crate::cli::args::PinEditArgs;
-use crate::cli::connect::session::{Failure, Session};
+use crate::cli::Failure;
+use crate::cli::args::{DriftChoice, PinEditArgs};
+use crate::cli::connect::session::Session;
 use pinnace_core::plan::{DriftResolution, Goal, Scope};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
-
-/// The resolution of drift.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum DriftChoice {
-    /// Update the services to their pins
-    #[value(alias = "back")]
-    ToPin,
-    /// Pin what the services run; no service is touched
-    Accept,
-}
 
 /// Returns the goal for a group, and the edited pin document.
 ///

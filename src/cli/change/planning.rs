@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use crate::cli::Exit;
 use crate::cli::args::PlanArgs;
-use crate::cli::connect::session::{Failure, Session, usage};
+use crate::cli::connect::session::Session;
+use crate::cli::{Exit, Failure, usage};
+use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::{Consent, Goal, PlanDraft, PlanOptions, SavedPlan, moved};
 use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
+use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, SavedPlan, moved};
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -24,6 +25,8 @@ pub struct PlanWithInput {
     pub manner: PlanOptions,
     /// The plan, and the queries that are still open.
     pub draft: PlanDraft,
+    /// How a saved plan compares with the plan that was made again; any other plan is up to date.
+    pub freshness: Freshness,
 }
 
 impl PlanWithInput {
@@ -34,32 +37,33 @@ impl PlanWithInput {
     pub async fn up(session: &Session, world: &mut World, goal: Goal, ways: &PlanArgs) -> Result<Self, Failure> {
         let manner = manner(world, goal.group(), ways)?;
         let draft = session.cluster.draft(&goal, &manner, world, &mut session.facts()).await?;
-        Ok(Self { goal, manner, draft })
+        Ok(Self { goal, manner, draft, freshness: Freshness::UpToDate })
     }
 
-    /// Reads a plan from a file and plans its goal again; both plans must be equal.
+    /// Reads a plan from a file and plans its goal again.
     ///
     /// # Errors
-    /// If the file is not a plan, or the plan is stale; the exit code for the latter is 3.
+    /// If the file is not a plan, or the cluster stops answering.
     pub async fn from_file(session: &Session, world: &mut World, file: &Path) -> Result<Self, Failure> {
         let name = file.display();
         let text = read_text(file, LARGEST_PLAN).map_err(|error| {
             usage(format!("cannot read {name}: {error}"), "name a file written by `pinnace plan --out`")
         })?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
-        let stale = |what: String| Failure {
-            message: format!("{name} is stale: {what}"),
-            hint: format!("plan again: `pinnace plan {} --out FILE`", saved.plan.group),
-            exit: Exit::Choice,
-        };
-        if !saved.plan.swarm.is_empty() && saved.plan.swarm != world.engine.swarm {
-            return Err(stale("it is for another swarm".into()));
+        let SavedPlan { goal, manner, plan, .. } = saved;
+        if !plan.swarm.is_empty() && plan.swarm != world.engine.swarm {
+            let (draft, freshness) =
+                (PlanDraft { plan, wants: [].into() }, Freshness::Stale("it is for another swarm".into()));
+            return Ok(Self { goal, manner, draft, freshness });
         }
-        let draft = session.cluster.draft(&saved.goal, &saved.manner, world, &mut session.facts()).await?;
-        if let Some(what) = moved(&saved.plan, &draft.plan, world) {
-            return Err(stale(what));
-        }
-        Ok(Self { goal: saved.goal, manner: saved.manner, draft })
+        let draft = session.cluster.draft(&goal, &manner, world, &mut session.facts()).await?;
+        let freshness = moved(&plan, &draft.plan, world).map_or(Freshness::UpToDate, Freshness::Stale);
+        Ok(Self { goal, manner, draft, freshness })
+    }
+
+    /// Returns the request to apply the plan.
+    pub fn request(&self) -> Request<'_> {
+        Request::Apply { draft: &self.draft, freshness: &self.freshness }
     }
 
     /// Prints the plan, and saves it to a file if one is given; an error among its findings is exit code 1.
@@ -80,10 +84,9 @@ impl PlanWithInput {
         if let Some(file) = out {
             let nothing = self.draft.plan.has_nothing_to_do();
             if nothing || !self.draft.wants.is_empty() || (errors && self.draft.plan.active().next().is_none()) {
-                session.out.note(&format!(
-                    "not saved: {}",
-                    self.draft.obstacle(Consent { warnings: true, unchecked: true }).unwrap_or_default()
-                ));
+                let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
+                let why = plan_needs(&self.draft, &consent).first().map(ToString::to_string).unwrap_or_default();
+                session.out.note(&format!("not saved: {why}"));
             } else {
                 self.save(file)?;
                 session.out.note(&format!("saved; apply it with `pinnace apply {}`", file.display()));

@@ -3,22 +3,22 @@
 use serde_json::json;
 
 use super::apply;
-use crate::cli::Exit;
 use crate::cli::args::{ResumeChoice, SharedApplyArgs};
-use crate::cli::connect::cluster_guard::{GuardQuestions, obstacle};
-use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::connect::cluster_guard::{admit_change, consent};
+use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out;
+use crate::cli::{Exit, Failure, usage};
+use pinnace_core::admission::{Need, Request};
 use pinnace_core::change::{
     self, CommandContext, OperatorCommand, Progress, WAITS, contradicted, contradiction_note, edited_by_others,
 };
-use pinnace_core::journal::{ChangeEntry, ChangeSlot, STILL};
+use pinnace_core::journal::{ChangeEntry, STILL};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
 use pinnace_core::world::World;
-use pinnace_engine::execute::{ExecutionStart, StartRefusal};
-use pinnace_engine::identity;
-use pinnace_engine::journal::{Liveness, is_given_up};
+use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
+use pinnace_engine::journal::is_given_up;
 
 /// The number of earlier changes that are read to describe how the images fared.
 const EARLIER: usize = 20;
@@ -54,11 +54,7 @@ pub async fn run(
     let record =
         world.histories().find_map(|history| history.find(&slot.change)).and_then(|entry| entry.record.clone());
     let Some(record) = record else {
-        return Err(Failure {
-            message: format!("change {} has no record: its plan is not known", slot.change),
-            hint: "run `pinnace journal check`: it says how to get the record back, or how to end the change".into(),
-            exit: Exit::Choice,
-        });
+        return Err(apply::not_taken_over(&slot.change, TakeoverRefusal::NoRecord));
     };
     let Some(order) = order(*choice) else {
         let group = record.plan.group.clone();
@@ -68,32 +64,19 @@ pub async fn run(
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
-    if order == OperatorCommand::RollBack && !how.ack.warnings {
-        no_data_changed(&slot, &record)?;
+    let progress = Progress::of_slot(&slot, record.plan.units.len());
+    let request = Request::TakeOver { change: &slot.change, plan: &record.plan, progress: &progress, order };
+    // The risk to the data comes first: it may change the operator's mind about all the rest.
+    let needs = request.needs(session.own_guard(), &consent(how));
+    if let Some(need) = needs.iter().find(|need| matches!(need, Need::DataChanged { .. })) {
+        let hint = "add `--ack` to roll back all the same, or use `--keep`".into();
+        return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
-    let returns = order.returns_to_what_ran(&record.plan);
-    let questions = if returns { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
-    if let Some(exit) = obstacle(&session, how.ack.cluster.as_deref(), questions).await {
-        return Ok(exit);
+    let admitted = admit_change(&session, request, how).await?;
+    if !is_given_up(&slot) {
+        session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
-    nobody_home(&session, &slot).await?;
-    // Read the slot again from the store: the text in the world is sanitised for the screen.
-    let slot = session.cluster.journal.slot(&slot.config).await?.unwrap_or(slot);
-    let start = ExecutionStart::Resume { slot: Box::new(slot), record: Box::new(record.clone()), order: Some(order) };
-    let options = apply::options(&session, &record.plan.group, how, identity::operator());
-    apply::follow(&session, &record.plan, start, options, json).await
-}
-
-/// Checks that no newer server of the change has run on data that its image before may not read.
-fn no_data_changed(slot: &ChangeSlot, record: &ChangeRecord) -> Result<(), Failure> {
-    let changed = Progress::of_slot(slot, record.plan.units.len()).with_changed_data(&record.plan);
-    let Some(unit) = changed.first() else { return Ok(()) };
-    let (service, older) = (&unit.service, change::image_at(&unit.from.image));
-    Err(Failure {
-        message: format!("not rolled back: the newer server of {service} has run, and {older} may not read its data"),
-        hint: "add `--ack` to roll back all the same, or use `--keep`".into(),
-        exit: Exit::Choice,
-    })
+    apply::follow(&session, admitted, how, json).await
 }
 
 fn order(choice: ResumeChoice) -> Option<OperatorCommand> {
@@ -145,20 +128,5 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
     }
     for (flag, effect) in choices {
         out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.change));
-    }
-}
-
-/// Checks that the owner shows no sign of life; a change with a live owner is not taken over.
-async fn nobody_home(session: &Session, slot: &ChangeSlot) -> Result<(), Failure> {
-    if !is_given_up(slot) {
-        session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
-    }
-    match session.cluster.journal.liveness(slot).await? {
-        Liveness::Unresponsive => Ok(()),
-        Liveness::Alive => Err(Failure {
-            message: format!("change {} is still running: {} is applying it", slot.change, slot.labels.by),
-            hint: "watch it in the console, or stop it there".into(),
-            exit: Exit::Choice,
-        }),
     }
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use super::apply;
 use super::planning::PlanWithInput;
-use crate::cli::Exit;
 use crate::cli::args::{PlanArgs, ScaleArgs};
-use crate::cli::connect::session::{CliContext, Failure, Session, usage};
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
@@ -22,7 +22,7 @@ pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> 
     if args.dry_run || args.out.is_some() {
         return planned.show(&session, args.out.as_deref(), args.json);
     }
-    apply::carry_out(&session, planned.draft, &args.apply, args.json).await
+    apply::carry_out(&session, &planned, &args.apply, args.json).await
 }
 
 /// Returns the goal for arguments such as `web_api=5` or `web_api=+1`; all services have to be of one group.

@@ -1,46 +1,111 @@
-//! The protection of a cluster against changes, from flags and configuration, and what a protected one asks of a command.
+//! The admission of a verb's writes: finds the guard of the swarm, and turns what [`pinnace_core::admission`] asks for into a hint.
 
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 
-use super::clusters::{ClusterChoice, ClusterEndpoint, ClusterReach, context_names, contexts};
+use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};
 use super::session::Session;
-use crate::cli::Exit;
 use crate::cli::args::SharedApplyArgs;
-use pinnace_core::plan::Plan;
+use crate::cli::{Exit, Failure};
+use pinnace_core::admission::{Admitted, Consent, Guard, Need, Request, admit};
+use pinnace_core::finding::{Code, Severity};
+use pinnace_core::plan::{Plan, PlanDraft};
 use pinnace_core::sanitize::clean;
+use pinnace_core::settings::WriteProtection;
 use pinnace_engine::docker::DockerError;
-use pinnace_tui::config::{ClusterSettings, Settings};
-use pinnace_tui::state::WriteProtection;
 
 /// The time that a protected cluster has to say whether it is the one to be changed.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Returns the strictest protection of a cluster: by its name, by the tables of the configuration with its name or one of its
-/// addresses, and by the names of Docker's contexts with one of them.
-pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only: bool) -> WriteProtection {
-    let tables = tables(settings, name, addresses);
-    let mut names: Vec<String> = tables.iter().map(|table| table.name.clone()).collect();
-    names.push(name.to_owned());
-    if !settings.guards.is_empty() {
-        names.extend(context_names(addresses));
+/// Returns what the flags agree to.
+pub fn consent(how: &SharedApplyArgs) -> Consent {
+    Consent {
+        warnings: how.ack.warnings,
+        unverified: how.ack.unverified,
+        partial: how.partial,
+        cluster: how.ack.cluster.clone(),
+        reason: how.reason.clone(),
     }
-    if read_only { WriteProtection::ReadOnly } else { WriteProtection::of(settings, &tables, &names) }
 }
 
-/// Returns the tables of the configuration for a cluster, that of its name first.
-pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
-    let has_address = |one: &&ClusterSettings| {
-        ClusterEndpoint::configured(one).is_ok_and(|known| known.addresses().iter().any(|at| addresses.contains(at)))
+/// Admits a change.
+///
+/// # Errors
+/// The first thing that it needs, with the flag that gives it.
+pub async fn admit_change(session: &Session, request: Request<'_>, how: &SharedApplyArgs) -> Result<Admitted, Failure> {
+    let (protection, cluster) = &guard_before_write(session).await?;
+    let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
+    let (Request::Apply { draft: PlanDraft { plan, .. }, .. } | Request::TakeOver { plan, .. }) = request;
+    admit(request, guard, &consent(how))
+        .map_err(|needs| guard_refusal(&needs[0], cluster).unwrap_or_else(|| plan_refusal(&needs[0], plan, how)))
+}
+
+/// Admits a write to the journal that is no change; `named` is the cluster that the operator named.
+///
+/// # Errors
+/// If the cluster is read-only, or protected and not named.
+pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Result<(), Failure> {
+    let (protection, cluster) = &guard_before_write(session).await?;
+    let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
+    guard.journal_need(named).and_then(|need| guard_refusal(&need, cluster)).map_or(Ok(()), Err)
+}
+
+/// Gives a session the protection that its swarm has under any address, for a watch that goes on while the swarm does not answer.
+pub async fn guarded(session: Session) -> Session {
+    let guard = ask_guarded_clusters(&session).await.map_or(session.guard, |(guard, _)| guard);
+    Session { guard, ..session }
+}
+
+/// Explains a need of the cluster of this name; `None` for a need of the plan.
+fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
+    let (why, hint) = match need {
+        Need::Locked(mistake) => (
+            format!("cluster {cluster} is read-only here: the configuration has a mistake"),
+            format!("correct {}; `pinnace config check` lists all mistakes", mistake.place()),
+        ),
+        Need::ReadOnly => (
+            format!("cluster {cluster} is read-only here"),
+            "leave out `--read-only`, or ask who set `read_only` in the configuration".to_owned(),
+        ),
+        Need::ClusterName(_) => (need.to_string(), format!("name it if you mean it: `--ack-cluster {cluster}`")),
+        Need::Reason(_) => (need.to_string(), "add one: `--reason TEXT`".to_owned()),
+        _ => return None,
     };
-    let named = settings.clusters.iter().filter(|one| one.name == name);
-    named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
+    Some(Failure { message: format!("not started: {why}"), hint, exit: Exit::Choice })
 }
 
-/// Returns the protection of the session's swarm under any address, for a watch that goes on while the swarm does not answer.
-pub async fn guard_of_swarm(session: &Session) -> (WriteProtection, String) {
-    ask_guarded_clusters(session).await.unwrap_or_else(|_| (session.guard, session.name.clone()))
+fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
+    let roles_unknown =
+        plan.findings.iter().any(|found| found.is(Code::RolesUnknown) && found.severity == Severity::Warning);
+    let (hint, exit) = match need {
+        Need::Partial { .. } => {
+            ("read the errors: each names what to do first; `--partial` applies the others", Exit::Choice)
+        }
+        _ if plan.count(Severity::Error) > 0 => ("read the errors: each names what to do first", Exit::Trouble),
+        Need::Unverified(_) => {
+            ("it ran here before: add `--unverified` to roll back without its registry", Exit::Choice)
+        }
+        _ if roles_unknown && !how.step => (
+            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each member",
+            Exit::Choice,
+        ),
+        _ => ("read the warnings; add `--ack` to acknowledge them", Exit::Choice),
+    };
+    Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
+}
+
+/// Warns of mistakes in the configuration, and returns the swarm's protection with the name of the cluster that has it.
+async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
+    let locked_by = session.config.settings.locked_by.as_ref();
+    // The mistake that locks was printed when the configuration was read.
+    for warning in session.config.warnings.iter().filter(|warning| Some(*warning) != locked_by) {
+        session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
+    }
+    ask_guarded_clusters(session).await.map_err(|fault| Failure {
+        message: format!("not started: cannot check whether this swarm is a guarded one: {}", fault.why()),
+        ..fault.into()
+    })
 }
 
 /// Finds a stricter protection under another address: asks the guarded clusters and contexts whether they are this swarm, and
@@ -86,63 +151,4 @@ async fn swarm_of(choice: &ClusterChoice) -> Option<String> {
     let info = tokio::time::timeout(PATIENCE, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
     // A manager without a leader does not name its swarm.
     Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
-}
-
-/// The answers that a protected cluster asks for before something is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GuardQuestions<'a> {
-    /// None: the write returns to what ran.
-    None,
-    /// The name of the cluster.
-    Name,
-    /// The name and a reason, which is this one.
-    NameAndReason(&'a str),
-}
-
-/// Prints what a protected cluster needs before this plan is applied; `None` if nothing is missing.
-pub async fn plan_obstacle(session: &Session, plan: &Plan, how: &SharedApplyArgs) -> Option<Exit> {
-    let questions =
-        if plan.returns_to_what_ran() { GuardQuestions::None } else { GuardQuestions::NameAndReason(&how.reason) };
-    obstacle(session, how.ack.cluster.as_deref(), questions).await
-}
-
-/// Prints what a protected cluster needs before something is written; `None` if nothing is missing. `named` is the cluster that
-/// the operator named.
-pub async fn obstacle(session: &Session, named: Option<&str>, questions: GuardQuestions<'_>) -> Option<Exit> {
-    let locked_by = session.config.settings.locked_by.as_ref();
-    // The mistake that locks was printed when the configuration was read.
-    for warning in session.warnings.iter().filter(|warning| Some(*warning) != locked_by) {
-        session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
-    }
-    if let Some(mistake) = locked_by {
-        let text = format!("not started: cluster {} is read-only here: the configuration has a mistake", session.name);
-        session.out.failure(&text, &format!("correct {}; `pinnace config check` lists all mistakes", mistake.place()));
-        return Some(Exit::Choice);
-    }
-    let (guard, name) = match ask_guarded_clusters(session).await {
-        Ok(found) => found,
-        Err(fault) => {
-            let text = format!("not started: cannot check whether this swarm is a guarded one: {}", fault.why());
-            session.out.failure(&text, &fault.hint());
-            return Some(Exit::Unusable);
-        }
-    };
-    if guard == WriteProtection::ReadOnly {
-        let hint = "leave out `--read-only`, or ask who set `read_only` in the configuration";
-        session.out.failure(&format!("not started: cluster {name} is read-only here"), hint);
-        return Some(Exit::Choice);
-    }
-    if guard == WriteProtection::None || questions == GuardQuestions::None {
-        return None;
-    }
-    if named != Some(name.as_str()) {
-        let hint = format!("name it if you mean it: `--ack-cluster {name}`");
-        session.out.failure(&format!("not started: cluster {name} is protected"), &hint);
-    } else if matches!(questions, GuardQuestions::NameAndReason(reason) if reason.trim().is_empty()) {
-        let text = format!("not started: cluster {name} is protected, and a change needs a reason");
-        session.out.failure(&text, "add one: `--reason TEXT`");
-    } else {
-        return None;
-    }
-    Some(Exit::Choice)
 }

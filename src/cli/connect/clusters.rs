@@ -1,12 +1,13 @@
-//! The clusters that a command line or the configuration names, and how each is reached.
+//! The clusters that a command line or the configuration names, how each is reached, and its protection.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use super::session::{Failure, TestContext, usage};
 use crate::cli::args::CommonArgs;
+use crate::cli::{Failure, usage};
+use pinnace_core::settings::{ClusterSettings, EndpointSetting, Settings, WriteProtection};
+use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::{Docker, DockerError, Endpoint, EndpointInputs, EngineAddress};
-use pinnace_tui::config::{ClusterSettings, Config, EndpointSetting};
 
 /// The name of Docker's own context: `DOCKER_HOST`, else the socket of this machine.
 const DEFAULT: &str = "default";
@@ -88,6 +89,15 @@ pub enum ClusterReach {
     Given(TestContext),
 }
 
+/// A swarm that the caller provides, with a state folder.
+#[derive(Clone)]
+pub struct TestContext {
+    /// The handle of the cluster.
+    pub cluster: Cluster,
+    /// The folder that is used instead of `$XDG_STATE_HOME/pinnace`.
+    pub state: PathBuf,
+}
+
 impl ClusterChoice {
     fn new(name: &str, reach: Result<ClusterEndpoint, DockerError>) -> Self {
         Self { name: name.to_owned(), reach: reach.map(ClusterReach::Endpoint), is_unnamed: false }
@@ -111,12 +121,12 @@ impl ClusterChoice {
 ///
 /// # Errors
 /// If no endpoint can be determined, or the name means two clusters.
-pub fn one(common: &CommonArgs, config: &Config) -> Result<ClusterChoice, Failure> {
+pub fn one(common: &CommonArgs, settings: &Settings) -> Result<ClusterChoice, Failure> {
     let Some(name) = common.context.first() else {
         let endpoint = ClusterEndpoint::current(common.host.clone()).map_err(|fault| unusable(&fault))?;
         return Ok(ClusterChoice::new(&endpoint.first.name.clone(), Ok(endpoint)));
     };
-    let choice = named(name, config)?;
+    let choice = named(name, settings)?;
     choice.reach.as_ref().map_err(unusable)?;
     Ok(choice)
 }
@@ -127,12 +137,12 @@ fn unusable(fault: &DockerError) -> Failure {
 }
 
 /// Finds a cluster by its name: a Docker context, or a cluster of the configuration.
-fn named(name: &str, config: &Config) -> Result<ClusterChoice, Failure> {
+fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
     let context = ClusterEndpoint::of_context(name);
-    let Some(settings) = config.settings.clusters.iter().find(|one| one.name == name) else {
+    let Some(table) = settings.clusters.iter().find(|one| one.name == name) else {
         return Ok(ClusterChoice::new(name, context));
     };
-    let configured = ClusterChoice::configured(settings);
+    let configured = ClusterChoice::configured(table);
     // A command must not go to the other cluster of the same name.
     if context.is_ok_and(|context| !configured.addresses().contains(&canonical(&context.first.host.address()))) {
         return Err(usage(
@@ -148,15 +158,15 @@ fn named(name: &str, config: &Config) -> Result<ClusterChoice, Failure> {
 ///
 /// # Errors
 /// If a name means two clusters, or no cluster is known.
-pub fn several(common: &CommonArgs, config: &Config) -> Result<Vec<ClusterChoice>, Failure> {
+pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterChoice>, Failure> {
     if common.host.is_some() {
-        return one(common, config).map(|one| vec![one]);
+        return one(common, settings).map(|one| vec![one]);
     }
     if !common.context.is_empty() {
-        let all = common.context.iter().map(|name| named(name, config)).collect::<Result<Vec<_>, _>>()?;
+        let all = common.context.iter().map(|name| named(name, settings)).collect::<Result<Vec<_>, _>>()?;
         return Ok(without_doubles(all));
     }
-    let mut all = configured(config);
+    let mut all = configured(settings);
     let current = ClusterEndpoint::current(None);
     // The socket of a machine without an engine is no cluster.
     let is_absent = matches!(&current, Ok(ClusterEndpoint { first: Endpoint { host: EngineAddress::Unix(path), .. }, .. })
@@ -176,15 +186,15 @@ pub fn several(common: &CommonArgs, config: &Config) -> Result<Vec<ClusterChoice
 }
 
 /// Returns the clusters that a console lists beside the one that it opens on.
-pub fn of_console(common: &CommonArgs, config: &Config) -> Vec<ClusterChoice> {
+pub fn of_console(common: &CommonArgs, settings: &Settings) -> Vec<ClusterChoice> {
     if common.context.len() > 1 {
-        return common.context.iter().skip(1).filter_map(|name| named(name, config).ok()).collect();
+        return common.context.iter().skip(1).filter_map(|name| named(name, settings).ok()).collect();
     }
-    without_doubles(configured(config).into_iter().chain(contexts()).collect())
+    without_doubles(configured(settings).into_iter().chain(contexts()).collect())
 }
 
-fn configured(config: &Config) -> Vec<ClusterChoice> {
-    config.settings.clusters.iter().map(ClusterChoice::configured).collect()
+fn configured(settings: &Settings) -> Vec<ClusterChoice> {
+    settings.clusters.iter().map(ClusterChoice::configured).collect()
 }
 
 /// Returns Docker's contexts, and those that cannot be read with the reason.
@@ -221,7 +231,7 @@ fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
 }
 
 /// Returns the names of the Docker contexts with one of these addresses.
-pub fn context_names(addresses: &[String]) -> Vec<String> {
+fn context_names(addresses: &[String]) -> Vec<String> {
     let names = EndpointInputs::from_env(None, None).contexts().names.into_iter();
     let is_one = |name: &String| {
         let context = ClusterEndpoint::of_context(name);
@@ -232,10 +242,10 @@ pub fn context_names(addresses: &[String]) -> Vec<String> {
 
 /// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
 /// engine that flags and environment select.
-pub fn known_names(common: &CommonArgs, config: &Config) -> Vec<String> {
-    let configured = config.settings.clusters.iter().map(|one| one.name.clone());
+pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
+    let configured = settings.clusters.iter().map(|one| one.name.clone());
     let contexts = EndpointInputs::from_env(None, None).contexts().names;
-    let selected = one(common, config).ok().map(|choice| choice.name);
+    let selected = one(common, settings).ok().map(|choice| choice.name);
     configured.chain(contexts).chain(selected).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -250,4 +260,25 @@ pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<Cluste
         return given.iter().map(choice).collect();
     }
     common.context.iter().filter_map(|wanted| given.iter().find(|(name, _)| name == wanted)).map(choice).collect()
+}
+
+/// Returns the strictest protection of a cluster: by its name, by the tables of the configuration with its name or one of its
+/// addresses, and by the names of Docker's contexts with one of them.
+pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only: bool) -> WriteProtection {
+    let tables = tables(settings, name, addresses);
+    let mut names: Vec<String> = tables.iter().map(|table| table.name.clone()).collect();
+    names.push(name.to_owned());
+    if !settings.guards.is_empty() {
+        names.extend(context_names(addresses));
+    }
+    if read_only { WriteProtection::ReadOnly } else { WriteProtection::of(settings, &tables, &names) }
+}
+
+/// Returns the tables of the configuration for a cluster, that of its name first.
+pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
+    let has_address = |one: &&ClusterSettings| {
+        ClusterEndpoint::configured(one).is_ok_and(|known| known.addresses().iter().any(|at| addresses.contains(at)))
+    };
+    let named = settings.clusters.iter().filter(|one| one.name == name);
+    named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
 }

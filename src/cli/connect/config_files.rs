@@ -4,16 +4,32 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::clusters::known_names;
-use super::session::{Failure, usage};
 use crate::cli::args::CommonArgs;
+use crate::cli::{Failure, usage};
+use pinnace_core::contract::Contracts;
+use pinnace_core::settings::{ConfigWarning, Settings, SourceText};
 use pinnace_engine::private_files::read_text;
-use pinnace_tui::config::{Config, ConfigTexts, ConfigWarning, SourceText, load};
+use pinnace_tui::config::{Config, ConfigTexts, load};
 
 /// The largest file of a configuration that is read, in bytes; also the largest pin document and contract.
 pub const LARGEST: u64 = 1_000_000;
 
 /// The most keymaps, themes and contracts that are read, each.
 const MOST: usize = 100;
+
+/// The user's configuration as a verb needs it: of keymaps and themes, only their mistakes.
+#[derive(Clone)]
+pub struct Configuration {
+    pub settings: Settings,
+    pub contracts: Contracts,
+    pub warnings: Vec<ConfigWarning>,
+}
+
+impl From<(Config, Vec<ConfigWarning>)> for Configuration {
+    fn from((config, warnings): (Config, Vec<ConfigWarning>)) -> Self {
+        Self { settings: config.settings, contracts: config.contracts, warnings }
+    }
+}
 
 /// Returns the folder of the user's configuration.
 pub fn config_folder() -> Option<PathBuf> {
@@ -34,7 +50,7 @@ pub fn settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Fai
     require_named_file(common)?;
     let (config, mut warnings) = read(config_file(common).as_deref(), config_folder().as_deref());
     if !config.settings.guards.is_empty() {
-        warnings.extend(config.settings.unmatched_guards(&known_names(common, &config)));
+        warnings.extend(config.settings.unmatched_guards(&known_names(common, &config.settings)));
     }
     Ok((config, warnings))
 }

@@ -1,23 +1,28 @@
 //! The clusters of a console: the one that it opens on, those of the configuration, and Docker's contexts.
 
-use super::cluster_guard::guard_of;
-use super::clusters::{self, ClusterChoice, ClusterReach, canonical};
-use super::session::{CliContext, Failure, Session, offset, operator_credentials};
+use super::clusters::{self, ClusterChoice, ClusterReach, canonical, guard_of};
+use super::config_files::{Configuration, settings};
+use super::session::{CliContext, Session, offset, operator_credentials};
+use crate::cli::Failure;
 use crate::cli::args::CommonArgs;
 use crate::console::{ConsoleCluster, ConsoleSetup};
+use pinnace_core::settings::WriteProtection;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::EndpointInputs;
-use pinnace_tui::state::WriteProtection;
+use pinnace_tui::config::Config;
 
 /// Collects the clusters, the one that the command line selects first.
 ///
 /// # Errors
 /// If that one cannot be used.
 pub fn console_setup(stage: &CliContext) -> Result<ConsoleSetup, Failure> {
-    let session = Session::open_first(stage)?;
+    let (config, warnings) = settings(&stage.common)?;
+    let of_verbs = Configuration::from((config.clone(), warnings));
+    stage.warn_of_lock(&of_verbs);
+    let session = Session::configured(stage, of_verbs)?;
     let inputs = EndpointInputs::from_env(None, None);
     let is_named = stage.common.names_one() || inputs.names_endpoint();
-    let mut setup = ConsoleSetup { is_named, ..session.into_parts(&stage.common) };
+    let mut setup = ConsoleSetup { is_named, ..session.into_parts(&stage.common, config) };
     if !is_named {
         drop_absent(&mut setup.clusters);
     }
@@ -37,12 +42,12 @@ fn drop_absent(clusters: &mut Vec<ConsoleCluster>) {
 impl Session {
     /// Converts the session into the arguments of the console: this cluster first, then those of the configuration file, then
     /// Docker's other contexts, which are connected once they are opened, or at once with `--all`.
-    pub fn into_parts(self, common: &CommonArgs) -> ConsoleSetup {
+    fn into_parts(self, common: &CommonArgs, config: Config) -> ConsoleSetup {
         let read_only = common.read_only || self.config.settings.read_only;
         let is_local = self.cluster.journal.is_local();
         let first = ConsoleCluster { name: self.name, cluster: self.cluster, guard: self.guard, is_open: true };
         let (mut clusters, mut unusable) = (vec![first], Vec::new());
-        for choice in clusters::of_console(common, &self.config) {
+        for choice in clusters::of_console(common, &self.config.settings) {
             let addresses = choice.addresses();
             let ClusterChoice { name, reach, is_unnamed } = choice;
             let settings = self.config.settings.clusters.iter().find(|one| one.name == name).filter(|_| !is_unnamed);
@@ -77,7 +82,7 @@ impl Session {
             let is_open = common.all || !is_unnamed || guard > self.guard;
             clusters.push(ConsoleCluster { name, cluster, guard, is_open });
         }
-        let (state, config, warnings) = (self.state, self.config, self.warnings);
+        let (state, warnings) = (self.state, self.config.warnings);
         ConsoleSetup { clusters, unusable, is_named: true, state, config, warnings, offset: offset(), record: None }
     }
 }
@@ -104,8 +109,7 @@ mod tests {
             cluster: Cluster::new(docker, CredentialStore::default()),
             state: None,
             versions: VersionManifestLoader::default(),
-            config,
-            warnings,
+            config: (config, warnings).into(),
         }
     }
 
@@ -117,7 +121,7 @@ mod tests {
         std::os::unix::fs::symlink(&socket, &link).unwrap();
         let text = format!("[[cluster]]\nname = 'prod'\nhost = 'unix://{}'\n", socket.display());
         let endpoint = Endpoint { name: "default".to_owned(), host: EngineAddress::Unix(link) };
-        let parts = session(endpoint, &text).into_parts(&CommonArgs::default());
+        let parts = session(endpoint, &text).into_parts(&CommonArgs::default(), Config::default());
         let names: Vec<&str> = parts.clusters.iter().map(|one| one.name.as_str()).collect();
         assert_eq!(names, ["prod"]);
     }
@@ -129,7 +133,7 @@ mod tests {
         let text = "[[cluster]]\nname = 'prod'\nhost = 'tcp://manager:2375'\n";
         let names = || {
             let endpoint = Endpoint { name: "default".to_owned(), host: EngineAddress::Unix(socket.clone()) };
-            let mut clusters = session(endpoint, text).into_parts(&CommonArgs::default()).clusters;
+            let mut clusters = session(endpoint, text).into_parts(&CommonArgs::default(), Config::default()).clusters;
             drop_absent(&mut clusters);
             clusters.into_iter().map(|one| one.name).collect::<Vec<_>>()
         };
@@ -142,7 +146,7 @@ mod tests {
     fn a_cluster_that_cannot_be_used_is_told() {
         let text = "[[cluster]]\nname = 'old'\ncontext = 'deleted-long-ago'\n";
         let session = session(Endpoint::usual(), text);
-        let parts = session.into_parts(&CommonArgs::default());
+        let parts = session.into_parts(&CommonArgs::default(), Config::default());
         assert_eq!((parts.clusters.len(), parts.unusable.len()), (1, 1));
         assert!(parts.unusable[0].0.starts_with("cluster old is left out: "), "{:?}", parts.unusable);
     }

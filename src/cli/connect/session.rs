@@ -4,69 +4,27 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::cluster_guard::{guard_of, tables};
-use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach};
-use super::config_files::{config_file, named_settings, settings};
-use crate::cli::Exit;
+use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
+use super::config_files::{Configuration, config_file, named_settings, settings};
 use crate::cli::args::{CommonArgs, JournalStoreArg};
 use crate::cli::out::Out;
+use crate::cli::{Failure, usage};
+use pinnace_core::admission::Guard;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
 use pinnace_core::sanitize::clean;
-use pinnace_core::selector::NameMatchError;
+use pinnace_core::settings::{
+    JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
+};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
-use pinnace_engine::docker::{DockerError, Endpoint, EndpointInputs};
-use pinnace_engine::execute::StartRefusal;
+use pinnace_engine::docker::{Endpoint, EndpointInputs};
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{DOCKER_CERTS, RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
-use pinnace_tui::config::{Config, ConfigWarning, JournalStore, VersionManifestSettings, VersionManifestSource};
-use pinnace_tui::last_lines::cluster_option;
-use pinnace_tui::state::WriteProtection;
-
-/// The failure of a verb.
-#[derive(Debug)]
-pub struct Failure {
-    /// The statement of what failed.
-    pub message: String,
-    /// The hint for the operator; may be empty.
-    pub hint: String,
-    /// The exit code of the process.
-    pub exit: Exit,
-}
-
-impl From<DockerError> for Failure {
-    fn from(fault: DockerError) -> Self {
-        Self { message: fault.why(), hint: fault.hint(), exit: Exit::Unusable }
-    }
-}
-
-impl From<NameMatchError> for Failure {
-    fn from(error: NameMatchError) -> Self {
-        let exit = if matches!(error, NameMatchError::Ambiguous { .. }) { Exit::Choice } else { Exit::Usage };
-        Self { message: error.to_string(), hint: error.hint(), exit }
-    }
-}
-
-impl From<StartRefusal> for Failure {
-    fn from(refusal: StartRefusal) -> Self {
-        let exit = match &refusal {
-            StartRefusal::Nothing => Exit::Done,
-            StartRefusal::CutOff(_) | StartRefusal::Fault(_) | StartRefusal::JournalRefused(_) => Exit::Unusable,
-            _ => Exit::Choice,
-        };
-        Self { message: refusal.to_string(), hint: refusal.hint(), exit }
-    }
-}
-
-/// Creates a failure with the exit code of a usage error.
-pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
-    Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
-}
 
 /// The context of a verb.
 #[derive(Clone)]
@@ -81,28 +39,24 @@ pub struct CliContext {
     pub choice: Option<ClusterChoice>,
 }
 
-/// A swarm that the caller provides, with a state folder.
-#[derive(Clone)]
-pub struct TestContext {
-    /// The handle of the cluster.
-    pub cluster: Cluster,
-    /// The folder that is used instead of `$XDG_STATE_HOME/pinnace`.
-    pub state: PathBuf,
-}
-
 impl CliContext {
-    /// Reads the user's configuration, and warns if a mistake in it makes pinnace read-only. Beside given swarms, the user's
-    /// own files are ignored, but not a file that the command line names.
+    /// Reads the user's configuration. Beside given swarms, the user's own files are ignored, but not a file that the command line
+    /// names.
     ///
     /// # Errors
     /// If the file that the command line names does not exist.
-    pub fn settings(&self) -> Result<(Config, Vec<ConfigWarning>), Failure> {
-        let files = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?;
+    pub fn configuration(&self) -> Result<Configuration, Failure> {
+        let config = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?.into();
+        self.warn_of_lock(&config);
+        Ok(config)
+    }
+
+    /// Warns if a mistake in the configuration makes pinnace read-only.
+    pub fn warn_of_lock(&self, config: &Configuration) {
         // With a choice, this is one of several clusters, and the warning was printed when they were chosen.
-        if let Some(mistake) = files.0.settings.locked_by.as_ref().filter(|_| self.choice.is_none()) {
+        if let Some(mistake) = config.settings.locked_by.as_ref().filter(|_| self.choice.is_none()) {
             self.out.note(&clean(&format!("warning: read-only because of {mistake}").replace('\n', "; ")));
         }
-        Ok(files)
     }
 }
 
@@ -121,15 +75,18 @@ pub struct Session {
     /// The source of the version manifest.
     pub versions: VersionManifestLoader,
     /// The user's configuration.
-    pub config: Config,
-    /// Warnings about mistakes in the user's configuration files.
-    pub warnings: Vec<ConfigWarning>,
+    pub config: Configuration,
 }
 
 impl Session {
     /// Returns the options that a printed command needs to reach the same cluster and its journal.
     pub fn option(&self) -> String {
         cluster_option(&self.name, self.cluster.journal.is_local())
+    }
+
+    /// Returns what the flags and the configuration say about writes to the cluster under this address.
+    pub fn own_guard(&self) -> Guard<'_> {
+        Guard { settings: &self.config.settings, cluster: &self.name, protection: self.guard }
     }
 
     /// Finds the endpoint and reads the user's files. Nothing is sent to the engine yet.
@@ -140,27 +97,22 @@ impl Session {
         if stage.choice.is_none() && stage.common.names_several() {
             return Err(usage("this command works on one cluster", "repeat it for each cluster, with --context NAME"));
         }
-        Self::open_first(stage)
+        Self::configured(stage, stage.configuration()?)
     }
 
-    /// Opens a session like [`Session::open`], on the first of several clusters.
+    /// Opens a session like [`Session::open`] with this configuration, on the first of several clusters.
     ///
     /// # Errors
     /// The same as those of [`Session::open`].
-    pub fn open_first(stage: &CliContext) -> Result<Self, Failure> {
-        Self::configured(stage, stage.settings()?)
-    }
-
-    fn configured(stage: &CliContext, files: (Config, Vec<ConfigWarning>)) -> Result<Self, Failure> {
+    pub fn configured(stage: &CliContext, config: Configuration) -> Result<Self, Failure> {
         let given = || clusters::given(&stage.common, &stage.given).into_iter().next();
         let choice = match stage.choice.clone().or_else(given) {
             Some(choice) => choice,
-            None => clusters::one(&stage.common, &files.0)?,
+            None => clusters::one(&stage.common, &config.settings)?,
         };
         match choice.reach? {
-            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, stage, files),
+            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, stage, config),
             ClusterReach::Given(TestContext { cluster, state }) => {
-                let (config, warnings) = files;
                 let cluster = cluster.with_state(Some(state.clone()));
                 let cluster = if on_disk(&stage.common, &config) { cluster.with_local_journal() } else { cluster };
                 let manifest = &config.settings.manifest;
@@ -172,7 +124,7 @@ impl Session {
                 };
                 let read_only = stage.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
                 let (out, guard) = (stage.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
-                Ok(Self { name: choice.name, guard, out, cluster, state: Some(state), versions, config, warnings })
+                Ok(Self { name: choice.name, guard, out, cluster, state: Some(state), versions, config })
             }
         }
     }
@@ -186,10 +138,10 @@ impl Session {
         if stage.common.names_one() || stage.common.names_several() {
             return Self::open(stage);
         }
-        let files = stage.settings()?;
-        Self::configured(stage, files.clone()).or_else(|_| {
+        let config = stage.configuration()?;
+        Self::configured(stage, config.clone()).or_else(|_| {
             let usual = ClusterEndpoint::from(Endpoint::usual());
-            Self::at(usual.first.name.clone(), &usual, stage, files)
+            Self::at(usual.first.name.clone(), &usual, stage, config)
         })
     }
 
@@ -197,7 +149,7 @@ impl Session {
         name: String,
         endpoint: &ClusterEndpoint,
         stage: &CliContext,
-        (config, warnings): (Config, Vec<ConfigWarning>),
+        config: Configuration,
     ) -> Result<Self, Failure> {
         let (common, out) = (&stage.common, stage.out.clone());
         let read_only = common.read_only || config.settings.read_only;
@@ -218,7 +170,7 @@ impl Session {
         let versions = versions(&config.settings.manifest, config_file(common).as_deref(), keep);
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self { name, guard, out, cluster, state, versions, config, warnings })
+        Ok(Self { name, guard, out, cluster, state, versions, config })
     }
 
     /// Reads the whole swarm once.
@@ -275,7 +227,7 @@ pub fn operator_credentials() -> CredentialStore {
 }
 
 /// Returns whether the journal is on this machine and not in the swarm.
-fn on_disk(common: &CommonArgs, config: &Config) -> bool {
+fn on_disk(common: &CommonArgs, config: &Configuration) -> bool {
     common.journal.map_or(config.settings.journal == JournalStore::Disk, |kept| kept == JournalStoreArg::Disk)
 }
 

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 
-use crate::cli::Exit;
 use crate::cli::args::SearchArgs;
-use crate::cli::change::apply::counted;
 use crate::cli::connect::clusters::ClusterChoice;
-use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::out::counted;
 use crate::cli::out::{Out, short};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::image::RefError;
 use pinnace_core::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
 use pinnace_core::journal::short_id;

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::repository_tags;
-use crate::cli::Exit;
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::config_files::LARGEST;
-use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::check::failure;
 use pinnace_core::contract::{self, Contract, ContractError};
 use pinnace_core::image::{ImageRef, Platform};

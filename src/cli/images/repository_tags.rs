@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::cli::Exit;
-use crate::cli::connect::session::{Failure, Session};
+use crate::cli::connect::session::Session;
+use crate::cli::{Exit, Failure};
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::tags::{CandidateInput, TagCandidate, candidates};
 use pinnace_core::registry::{Fact, FactQuery, Facts};

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
-use crate::cli::Exit;
 use crate::cli::args::LogsArgs;
-use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, ReorderBuffer, find, parse_since};
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;

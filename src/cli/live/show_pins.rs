@@ -2,9 +2,9 @@
 
 use serde::Serialize;
 
-use crate::cli::Exit;
-use crate::cli::connect::session::{CliContext, Failure, Session};
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure};
 use pinnace_core::export;
 use pinnace_core::export::{FixFormat, PermanentFix};
 use pinnace_core::swarm::{GroupKey, member_of};

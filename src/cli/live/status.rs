@@ -1,11 +1,9 @@
 //! `pinnace status`: shows what runs and what is wrong.
 
-use std::time::Duration;
-
 use super::node_conditions;
-use crate::cli::Exit;
-use crate::cli::connect::session::{CliContext, Failure, Session, offset};
+use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
+use crate::cli::{Exit, Failure};
 use pinnace_core::history::NodeCondition;
 use pinnace_core::image::digest_of;
 use pinnace_core::journal::{GroupHistory, short_id};
@@ -22,7 +20,7 @@ use pinnace_core::world::World;
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
 pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let stuck = Duration::from_secs(session.config.settings.stuck_seconds.into());
+    let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     let only = group.map(|name| selector::group(&world, name)).transpose()?;
     let mut status = status(&session.name, &world, only.as_ref());

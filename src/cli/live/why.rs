@@ -1,11 +1,9 @@
 //! `pinnace why`: shows why tasks are pending, node by node, and what would help.
 
-use std::time::Duration;
-
 use super::node_conditions;
-use crate::cli::Exit;
-use crate::cli::connect::session::{CliContext, Failure, Session};
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::node_report::{describe_moves, node_report};
 use pinnace_core::placement_diagnosis::{
@@ -30,7 +28,7 @@ const ROUNDS: usize = 8;
 /// Prints the diagnosis of each service of the target that waits for a place to run; exit code 1 if there is one.
 pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let stuck = Duration::from_secs(session.config.settings.stuck_seconds.into());
+    let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     let (group, scope) = match selector::target(&world, target) {
         Ok(found) => found,

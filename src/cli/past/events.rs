@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::history::read_timeline;
-use crate::cli::Exit;
-use crate::cli::args::{CommonArgs, EventsArgs};
-use crate::cli::connect::cluster_guard::{GuardQuestions, guard_of_swarm, obstacle};
-use crate::cli::connect::session::{CliContext, Failure, Session, offset, usage};
+use crate::cli::args::EventsArgs;
+use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
+use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::Out;
-use crate::console::record_while;
+use crate::cli::{Exit, Failure, usage};
+use crate::recorder::record_while;
 use pinnace_core::history::{TimelineEntry, incident_timeline, since};
 use pinnace_core::logs::parse_since;
 use pinnace_core::plan::Scope;
@@ -19,7 +19,6 @@ use pinnace_core::time::Time;
 use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_core::world::{ConnectionState, Observation, World};
 use pinnace_engine::private_files::check_room;
-use pinnace_tui::state::WriteProtection;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
 pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
@@ -44,7 +43,7 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
     };
     printer.print(&world, |_| true);
     if args.follow && printer.is_open {
-        return follow(guarded(session).await, &stage.common, printer, |printer| printer.is_open).await;
+        return follow(guarded(session).await, printer, |printer| printer.is_open).await;
     }
     if printer.printed.is_empty() && !args.json {
         session.out.line("nothing happened that this machine or the journal knows of");
@@ -55,29 +54,25 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
 /// Watches without a console, and prints what happens from now on; ends when the process is told to.
 pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = guarded(Session::open(stage)?).await;
-    if session.guard == WriteProtection::ReadOnly {
-        return Ok(obstacle(&session, None, GuardQuestions::None).await.unwrap_or(Exit::Choice));
+    if session.own_guard().read_only().is_some()
+        && let Err(refusal) = admit_journal_write(&session, None).await
+    {
+        return Ok(refusal.report(&session.out));
     }
     let since = Some(session.cluster.docker.clock().now());
     let printer =
         TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new(), is_open: true };
     // The recording is still of use when the reader of the output has gone.
-    follow(session, &stage.common, printer, |printer| !printer.out.has_failed()).await
-}
-
-/// Gives a session the protection that its swarm has under other addresses: these are not watched here.
-async fn guarded(session: Session) -> Session {
-    Session { guard: guard_of_swarm(&session).await.0, ..session }
+    follow(session, printer, |printer| !printer.out.has_failed()).await
 }
 
 /// Records what happens, and prints each new entry of the timeline, for as long as `goes_on`.
 async fn follow(
     session: Session,
-    common: &CommonArgs,
     mut printer: TimelinePrinter,
     goes_on: fn(&TimelinePrinter) -> bool,
 ) -> Result<Exit, Failure> {
-    if let Some(folder) = session.state.as_deref().filter(|_| session.guard != WriteProtection::ReadOnly)
+    if let Some(folder) = session.state.as_deref().filter(|_| session.own_guard().read_only().is_none())
         && let Err(cause) = check_room(folder)
     {
         let folder = folder.display();
@@ -95,11 +90,9 @@ async fn follow(
         printer.print(world, |entry| entry.change().is_none_or(|change| change.record.is_some()));
         goes_on(&printer)
     };
-    record_while(session.into_parts(common), look).await.map(|()| Exit::Done).map_err(|error| Failure {
-        message: format!("cannot receive signals: {error}"),
-        hint: String::new(),
-        exit: Exit::Usage,
-    })
+    record_while(session.cluster, &session.config.settings, session.guard, look).await.map(|()| Exit::Done).map_err(
+        |error| Failure { message: format!("cannot receive signals: {error}"), hint: String::new(), exit: Exit::Usage },
+    )
 }
 
 /// Reads the swarm, its journal, and what this machine saw earlier.

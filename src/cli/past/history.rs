@@ -1,11 +1,14 @@
 //! `pinnace history`: all changes, newest first; every manager shows the same journal.
 
-use super::{local_history, record, rollback_candidates};
-use crate::cli::Exit;
-use crate::cli::connect::session::{CliContext, Failure, Session, offset};
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{record, rollback_candidates};
+use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
+use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
-use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, UnitState};
+use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
+use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, UnitState};
 use pinnace_core::plan::{Scope, Unit};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
@@ -17,6 +20,9 @@ use pinnace_core::wire::v1::{
     ExternalDeployEntry, HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit,
 };
 use pinnace_core::world::{Observation, World};
+
+/// The most warnings about one log: a damaged file can have one for each line.
+const WARNINGS: usize = 5;
 
 /// Prints the history of a group, of a service, or of the whole cluster.
 pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
@@ -37,7 +43,7 @@ pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<E
         Some((group, name)) => rollback_candidates::images(&session, &mut world, group, name).await?,
         None => Vec::new(),
     };
-    let here = local_history::changes(&session, &world, only.as_ref()).await;
+    let here = local_changes(&session, &world, only.as_ref()).await;
     let entries = timeline(&world, scope);
     let events = entries.iter().filter_map(|entry| match entry {
         TimelineEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),
@@ -139,7 +145,7 @@ pub fn change(entry: &ChangeEntry) -> HistoryChange {
 }
 
 /// Converts a unit of a change for output.
-pub fn unit(unit: &Unit, state: UnitState) -> HistoryUnit {
+fn unit(unit: &Unit, state: UnitState) -> HistoryUnit {
     let (value_before, value_after) = unit.value_edit().unzip();
     HistoryUnit {
         service: unit.service.clone(),
@@ -205,4 +211,61 @@ fn details(out: &Out, change: &HistoryChange, offset: i32) {
         ]
     });
     out.table(&rows.collect::<Vec<_>>());
+}
+
+/// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
+pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<String, LoggedChange> {
+    let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
+    let (events, warnings) = match log.load().await {
+        Ok(loaded) => (loaded.events, loaded.warnings),
+        Err(error) => (Vec::new(), vec![error.to_string()]),
+    };
+    for warning in warnings.iter().take(WARNINGS) {
+        session.out.note(&clean(&format!("warning: {warning}")));
+    }
+    if warnings.len() > WARNINGS {
+        session.out.note(&format!("warning: {} more lines are left out", warnings.len() - WARNINGS));
+    }
+    fold(events)
+}
+
+/// Returns the changes that this machine started and the swarm does not know, newest first. They cannot be resumed.
+async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey, Scope)>) -> Vec<HistoryChange> {
+    let known: BTreeSet<&str> =
+        world.histories().flat_map(GroupHistory::newest_first).map(|entry| entry.slot.change.as_str()).collect();
+    let all = logged_changes(session, &world.engine.swarm).await;
+    let mine = all.iter().filter(|(id, change)| {
+        !known.contains(id.as_str())
+            && change.standing(None) == SlotPresence::HereOnly
+            && only.is_none_or(|(group, scope)| change.group == *group && concerns(change, scope))
+    });
+    // Ids start with the time (`UUIDv7`), so their order is that of their age.
+    let mut found: Vec<HistoryChange> = mine.map(|(id, change)| local_change(id, change)).collect();
+    found.reverse();
+    found
+}
+
+fn concerns(change: &LoggedChange, scope: &Scope) -> bool {
+    let mut units = change.prepared.iter().flat_map(|record| &record.plan.units);
+    *scope == Scope::Group || units.any(|unit| scope.names(&unit.member, &unit.service))
+}
+
+fn local_change(id: &str, change: &LoggedChange) -> HistoryChange {
+    let plan = change.prepared.as_ref().map(|record| &record.plan);
+    let state = |at: usize| change.units.get(&at).copied().unwrap_or(UnitState::Untouched);
+    let units = plan.iter().flat_map(|plan| plan.units.iter().enumerate());
+    let units = units.map(|(at, unit)| self::unit(unit, state(at)));
+    HistoryChange {
+        id: id.to_owned(),
+        group: change.group.to_string(),
+        seq: change.claimed.as_ref().map_or(0, |(seq, _)| *seq),
+        at: change.events.first().map(|event| event.at),
+        operator: String::new(),
+        reason: None,
+        kind: plan.map(|plan| plan.kind.as_str().to_owned()),
+        outcome: change.ended.map_or("local-only", |state| state.label()).to_owned(),
+        owner: None,
+        units: units.collect(),
+        orders: Vec::new(),
+    }
 }

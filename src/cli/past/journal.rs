@@ -1,9 +1,9 @@
 //! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
 
-use super::local_history::logged_changes;
-use crate::cli::Exit;
-use crate::cli::connect::cluster_guard::{GuardQuestions, obstacle};
-use crate::cli::connect::session::{CliContext, Failure, Session};
+use super::history::logged_changes;
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
 use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
 use pinnace_core::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
@@ -27,11 +27,8 @@ pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bo
     let session = Session::open(stage)?;
     let (place, faults) = faults(&session).await?;
     let open = faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
-    if yes
-        && open > 0
-        && let Some(exit) = obstacle(&session, named, GuardQuestions::Name).await
-    {
-        return Ok(exit);
+    if yes && open > 0 {
+        admit_journal_write(&session, named).await?;
     }
     let (mut entries, mut failed) = (Vec::new(), None);
     for fault in &faults {

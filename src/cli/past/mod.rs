@@ -3,6 +3,5 @@
 pub(super) mod events;
 pub(super) mod history;
 pub(super) mod journal;
-pub(super) mod local_history;
 pub(super) mod record;
 pub(super) mod rollback_candidates;

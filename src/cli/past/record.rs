@@ -1,11 +1,9 @@
 //! `pinnace record`: records what other clients deployed, so that the history is not limited to pinnace's own changes.
 
-use std::time::Duration;
-
-use crate::cli::Exit;
-use crate::cli::connect::cluster_guard::{GuardQuestions, obstacle};
-use crate::cli::connect::session::{CliContext, Failure, Session};
+use crate::cli::connect::cluster_guard::admit_journal_write;
+use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out;
+use crate::cli::{Exit, Failure};
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::registry::Facts;
@@ -28,7 +26,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, j
         Some(name) => vec![selector::group(&world, name)?],
         None => world.groups().map(|(group, _)| group.clone()).collect(),
     };
-    let settled = Duration::from_secs(session.config.settings.settle_seconds.into());
+    let settled = session.config.settings.settle();
     let by = identity::operator();
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
     for group in groups {
@@ -38,10 +36,8 @@ pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, j
         if found.is_empty() {
             continue;
         }
-        if report.recorded.is_empty()
-            && let Some(exit) = obstacle(&session, named, GuardQuestions::Name).await
-        {
-            return Ok(exit);
+        if report.recorded.is_empty() {
+            admit_journal_write(&session, named).await?;
         }
         let record = record(&new_change(), &group, &world, &found);
         session.cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;

@@ -1,6 +1,7 @@
 //! The rollback candidates of a service, as `pinnace history SERVICE` lists them.
 
-use crate::cli::connect::session::{Failure, Session};
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
 use crate::cli::out::{self, Out};
 use pinnace_core::history::{Pullable, RollbackCandidate, earlier, queries, wants_of};
 use pinnace_core::plan::SpecImage;

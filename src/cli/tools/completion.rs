@@ -9,8 +9,7 @@ use clap_complete::env::CompleteEnv;
 
 use super::image_completion;
 use crate::cli::args::{Args, CompletionShell};
-use crate::cli::connect::session::{Failure, usage};
-use crate::cli::{Exit, Out};
+use crate::cli::{Exit, Failure, Out, usage};
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::docker::{Docker, EndpointInputs};
 

@@ -4,14 +4,15 @@ use std::io::Write as _;
 
 use serde::Serialize;
 
-use crate::cli::Exit;
 use crate::cli::args::{CommonArgs, ConfigVerb, KeysArgs};
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
-use crate::cli::connect::session::{CliContext, Failure, state_folder, usage, versions};
+use crate::cli::connect::session::{CliContext, state_folder, versions};
+use crate::cli::{Exit, Failure, usage};
 use pinnace_core::sanitize::clean;
+use pinnace_core::settings::ClusterSettings;
 use pinnace_engine::version_manifest::CacheFolder;
-use pinnace_tui::config::{Action, CONFIG_TEMPLATE, ClusterSettings, Keymap};
+use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
 
 /// Runs a subcommand of `config`.
 pub fn run(stage: &CliContext, verb: ConfigVerb) -> Result<Exit, Failure> {

@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::cli::args::CommonArgs;
-use crate::cli::connect::cluster_guard::guard_of;
-use crate::cli::connect::session::{Failure, usage};
-use crate::cli::{Exit, settings};
+use crate::cli::connect::clusters::guard_of;
+use crate::cli::{Exit, Failure, settings, usage};
 use crate::console::{ConsoleCluster, ConsoleSetup};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;

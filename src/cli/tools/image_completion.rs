@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use crate::cli::connect::session::operator_credentials;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{FactQuery, FactUpdate};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::Docker;
 
@@ -40,9 +39,8 @@ pub async fn words(typed: &str, docker: Docker) -> Option<Vec<String>> {
 }
 
 async fn tags(repository: &str, docker: Docker) -> Option<Vec<String>> {
-    let query = FactQuery::Tags(ImageRef::parse(repository).ok()?.repository().to_owned());
-    let answer = Cluster::new(docker, operator_credentials()).fact(&query).await?;
-    if let FactUpdate::Tags(_, found) = answer { Some(found.known()?.names.clone()) } else { None }
+    let image = ImageRef::parse(repository).ok()?;
+    Some(Cluster::new(docker, operator_credentials()).tags(image.repository()).await.known()?.names.clone())
 }
 
 #[cfg(test)]

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::cli::Exit;
-use crate::cli::connect::session::{Failure, offset, usage};
+use crate::cli::connect::session::offset;
 use crate::cli::out::Out;
+use crate::cli::{Exit, Failure, usage};
 use crate::console::replay;
 use crate::console::screen_recording::ScreenRecording;
 use pinnace_core::plan::plural;

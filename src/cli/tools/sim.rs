@@ -1,7 +1,6 @@
 //! `pinnace sim`: a simulated swarm and its registries, for tests and measurements.
 
-use crate::cli::Exit;
-use crate::cli::connect::session::{Failure, usage};
+use crate::cli::{Exit, Failure, usage};
 use swarm_sim::command::{self, CommandError, Options};
 
 impl From<CommandError> for Failure {

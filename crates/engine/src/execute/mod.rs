@@ -14,6 +14,7 @@ mod start;
 mod unit;
 mod unit_checks;
 
+pub use resume::TakeoverRefusal;
 pub use run::{ChangeRun, RunOutcome};
 
 use std::time::Duration;
@@ -22,9 +23,11 @@ use tokio::sync::mpsc;
 
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand, SentCommand};
+use crate::identity;
+use pinnace_core::admission::Admitted;
+use pinnace_core::change::{ChangeEvent, ExecutionPolicy, SentCommand};
 use pinnace_core::journal::ChangeSlot;
-use pinnace_core::plan::{ChangeRecord, Plan};
+use pinnace_core::settings::Settings;
 use pinnace_core::world::CutOff;
 
 /// The options for the execution of a change.
@@ -38,29 +41,42 @@ pub struct ExecuteOptions {
     pub stuck: Duration,
     /// The operator's name.
     pub by: String,
-    /// The reason for the change, as the operator gave it.
-    pub why: String,
 }
 
-/// The starting point of a run.
+impl ExecuteOptions {
+    /// Returns the options that the settings give to a change by the operator of this process.
+    pub fn new(settings: &Settings, mode: ExecutionPolicy) -> Self {
+        Self { mode, settle: settings.settle(), stuck: settings.stuck(), by: identity::operator() }
+    }
+}
+
+/// An admitted change that is ready to be executed.
 #[derive(Clone, Debug)]
-pub enum ExecutionStart {
-    /// A new change, from a plan.
-    New {
-        /// The plan to apply.
-        plan: Box<Plan>,
-        /// The id of the change, from [`new_change`].
+pub struct ExecutionStart {
+    admitted: Admitted,
+    change: String,
+    /// The journal's entries for a change that is taken over.
+    unfinished: Option<Box<resume::Unfinished>>,
+}
+
+impl ExecutionStart {
+    /// Prepares a change under its id from [`change_id`]. For a takeover, it reads the change from the journal and waits for a sign
+    /// of life from its owner, unless `is_silent` says that the caller has watched that slot long enough.
+    ///
+    /// # Errors
+    /// If the change cannot be taken over; nothing was written.
+    pub async fn prepare(
+        cluster: &Cluster,
+        admitted: Admitted,
         change: String,
-    },
-    /// An unfinished change, taken over from its owner.
-    Resume {
-        /// The slot, as last read.
-        slot: Box<ChangeSlot>,
-        /// The change's record, with its plan.
-        record: Box<ChangeRecord>,
-        /// The operator's order; `None` makes the run ask for one.
-        order: Option<OperatorCommand>,
-    },
+        is_silent: impl Fn(&ChangeSlot) -> bool,
+    ) -> Result<Self, TakeoverRefusal> {
+        let unfinished = match admitted.takeover() {
+            Some(takeover) => Some(Box::new(resume::unfinished(cluster, takeover, is_silent).await?)),
+            None => None,
+        };
+        Ok(Self { admitted, change, unfinished })
+    }
 }
 
 /// The channels of a running change: orders in, events out.
@@ -89,9 +105,6 @@ pub enum StartRefusal {
         /// The operator of the change.
         by: String,
     },
-    /// The plan changes nothing.
-    #[error("nothing to do")]
-    Nothing,
     /// The change could not be journaled.
     #[error("not started, because it could not be journaled: {why}")]
     NotJournaled {
@@ -140,12 +153,11 @@ pub enum StartRefusal {
 }
 
 impl StartRefusal {
-    /// Returns the advice for the operator; empty where there is none.
+    /// Returns the advice for the operator.
     pub fn hint(&self) -> String {
         match self {
             Self::Stale { .. } => "plan again, and look at what changed".into(),
             Self::GroupBusy { change, .. } => format!("watch it, or finish it first: `pinnace resume {change}`"),
-            Self::Nothing => String::new(),
             Self::NotJournaled { .. } => {
                 "free space, or fix the state folder: a change is journaled before it starts".into()
             }
@@ -178,23 +190,26 @@ pub async fn execute(
     options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<RunOutcome, StartRefusal> {
-    let run = match start {
-        ExecutionStart::New { plan, change } => {
-            let mut run = start::begin(cluster, *plan, change, options, control).await?;
-            if let Err(lost) = run.record_is_there().await {
-                return Ok(run.lease_lost(lost));
-            }
-            run
-        }
-        ExecutionStart::Resume { slot, record, order } => {
-            let mut run = resume::begin(cluster, *slot, *record, options, control, order).await?;
-            if let Err(lost) = run.resume_with(order).await {
-                return Ok(run.lease_lost(lost));
-            }
-            run
-        }
+    let ExecutionStart { admitted, change, unfinished } = start;
+    let (mut run, begun) = if let Some(unfinished) = unfinished {
+        let order = unfinished.order;
+        let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
+        let begun = run.resume_with(order).await;
+        (run, begun)
+    } else {
+        let mut run = start::begin(cluster, &admitted, change, options, control).await?;
+        let begun = run.record_is_there().await;
+        (run, begun)
     };
-    Ok(Box::pin(run.carry_on()).await)
+    match begun {
+        Ok(()) => Ok(Box::pin(run.carry_on()).await),
+        Err(lost) => Ok(run.lease_lost(lost)),
+    }
+}
+
+/// Returns the id of the change that is taken over, or creates one for a new change.
+pub fn change_id(admitted: &Admitted) -> String {
+    admitted.takeover().map_or_else(new_change, |takeover| takeover.change.clone())
 }
 
 /// Creates the id of a new change: a `UUIDv7`, so that ids sort by age.

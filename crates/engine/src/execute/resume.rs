@@ -9,9 +9,11 @@ use super::start::reached_nodes;
 use super::unit::{edit_by_others, overtaken_hint, removed};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
-use crate::docker::{ObjectRevision, SpecEditState, TaskFilter};
+use crate::docker::{DockerError, ObjectRevision, SpecEditState, TaskFilter};
 use crate::identity;
-use pinnace_core::change::{ChangeEventKind, EditedObject, OperatorCommand, Progress, Question, has_target};
+use crate::journal::Liveness;
+use pinnace_core::admission::Takeover;
+use pinnace_core::change::{ChangeEventKind, EditedObject, OperatorCommand, Progress, has_target};
 use pinnace_core::check::planned_update::one_shot;
 use pinnace_core::journal::{
     ChangeSlot, ChangeState, Direction, OperatorCommandEntry, TAKEOVER, UnitState, UpdateIntent, VERSION,
@@ -29,14 +31,52 @@ const ROLLED_BACK_HINT: &str = "look at the errors of its tasks, then plan again
 /// The maximum number of fencing writes.
 const TRIES: u32 = 100;
 
+/// An unfinished change whose owner shows no sign of life, with the order that takes it over.
+#[derive(Clone, Debug)]
+pub(super) struct Unfinished {
+    slot: ChangeSlot,
+    record: ChangeRecord,
+    pub order: OperatorCommand,
+}
+
+/// The reason why a change cannot be taken over.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TakeoverRefusal {
+    /// The journal no longer has its slot.
+    Gone,
+    /// Its plan is not known.
+    NoRecord,
+    /// The operator of this name is still applying it.
+    OwnerAlive(String),
+    /// The cluster does not answer, or answers with an error.
+    Fault(DockerError),
+}
+
+/// Reads a change from the store, because the texts in a world are sanitised for the screen, and checks that its owner is silent.
+/// The slot is not read again after that: if the owner wakes up, the takeover's write fails.
+pub(super) async fn unfinished(
+    cluster: &Cluster,
+    takeover: &Takeover,
+    is_silent: impl Fn(&ChangeSlot) -> bool,
+) -> Result<Unfinished, TakeoverRefusal> {
+    let journal = &cluster.journal;
+    let slots = journal.slots().await.map_err(TakeoverRefusal::Fault)?;
+    let slot = slots.into_iter().find(|slot| slot.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
+    let record =
+        journal.record(&slot.change).await.map_err(TakeoverRefusal::Fault)?.ok_or(TakeoverRefusal::NoRecord)?;
+    if !is_silent(&slot) && journal.liveness(&slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive {
+        return Err(TakeoverRefusal::OwnerAlive(slot.labels.by));
+    }
+    Ok(Unfinished { slot, record, order: takeover.order })
+}
+
 /// Takes a change over: from this write on, the next slot write of the previous owner fails.
 pub(super) async fn begin(
     cluster: Cluster,
-    slot: ChangeSlot,
-    record: ChangeRecord,
+    Unfinished { slot, record, order }: Unfinished,
+    reason: &str,
     options: ExecuteOptions,
     control: ChangeChannels,
-    order: Option<OperatorCommand>,
 ) -> Result<ChangeRun, StartRefusal> {
     if slot.labels.state.is_terminal() {
         return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
@@ -48,7 +88,7 @@ pub(super) async fn begin(
         return Err(StartRefusal::Misplaced { change: slot.change });
     }
     // To keep the services as they are needs no update.
-    if !matches!(order, Some(OperatorCommand::KeepAsIs | OperatorCommand::Detach))
+    if !matches!(order, OperatorCommand::KeepAsIs | OperatorCommand::Detach)
         && let Some((_, unit)) = record.plan.active().next()
     {
         cluster.docker.updates_pass(unit.object, &unit.service_id).await.map_err(StartRefusal::Fault)?;
@@ -59,7 +99,7 @@ pub(super) async fn begin(
     let (name, by) = (mine.clone(), taker(&options.by, &slot.labels.by));
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
-    let why = clean(&options.why);
+    let why = clean(reason);
     let taken = keeper
         .write(move |labels| {
             labels.owner = name;
@@ -101,16 +141,13 @@ fn taker(by: &str, before: &str) -> String {
 }
 
 impl ChangeRun {
-    /// Begins to carry out the order with which a change was taken over; `None` asks for one.
-    pub(super) async fn resume_with(&mut self, order: Option<OperatorCommand>) -> Result<(), LeaseLost> {
+    /// Begins to carry out the order with which a change was taken over.
+    pub(super) async fn resume_with(&mut self, order: OperatorCommand) -> Result<(), LeaseLost> {
         // A rollback has to read each of these services anyway.
-        if order != Some(OperatorCommand::RollBack) {
+        if order != OperatorCommand::RollBack {
             self.find_reversed().await?;
         }
-        match order {
-            Some(order) => self.obey(order.into()),
-            None => self.emit(ChangeEventKind::Asked { question: Question::Stopped }),
-        }
+        self.obey(order.into());
         Ok(())
     }
 

@@ -13,6 +13,7 @@ use crate::docker::{DockerError, ObjectRevision, SpecEditState};
 use crate::identity;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
+use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress, node_overtaken};
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
 use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState, record_size};
@@ -29,14 +30,12 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Checks a plan, journals it and claims the group's next number for it.
 pub(super) async fn begin(
     cluster: Cluster,
-    plan: Plan,
+    admitted: &Admitted,
     change: String,
     options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
-    if plan.has_nothing_to_do() {
-        return Err(StartRefusal::Nothing);
-    }
+    let plan = admitted.plan().clone();
     // Without a majority of managers this fails, before anything is written anywhere.
     let nodes = reached_nodes(&cluster).await?;
     // In this order: a change that ends after its slot was read has taken the number that the claim needs.
@@ -56,7 +55,7 @@ pub(super) async fn begin(
         });
     }
     note(&cluster, &record, DiskKind::Prepare { record: Box::new(record.clone()) }).await?;
-    let claimed = claim(&cluster, &record, &options).await;
+    let claimed = claim(&cluster, &record, &options.by, admitted.reason()).await;
     let (slot, sent) = match claimed {
         Ok(claimed) => claimed,
         Err(refusal) => {
@@ -147,7 +146,8 @@ async fn note(cluster: &Cluster, record: &ChangeRecord, kind: DiskKind) -> Resul
 async fn claim(
     cluster: &Cluster,
     record: &ChangeRecord,
-    options: &ExecuteOptions,
+    by: &str,
+    reason: &str,
 ) -> Result<(ChangeSlot, Duration), StartRefusal> {
     let plan = &record.plan;
     cluster.journal.put_record(record).await.map_err(StartRefusal::JournalRefused)?;
@@ -159,8 +159,8 @@ async fn claim(
         state: ChangeState::Running,
         units: vec![UnitState::Untouched; plan.units.len()],
         post: None,
-        by: clean(&options.by),
-        why: clean(&plan.reason(&options.why)),
+        by: clean(by),
+        why: clean(&plan.reason(reason)),
         at: Some(cluster.docker.clock().now()),
         sum: clean(&summary(plan)),
         home: identity::process(),

@@ -12,7 +12,7 @@ use crate::screens::pins::completion::{on_cursor_line, under_cursor};
 use crate::screens::pins::state::PinsMode;
 use crate::screens::plan::state::{Freshness, PlanState};
 use crate::selection::Selection;
-use crate::state::{Screen, State, WriteProtection};
+use crate::state::{Screen, State};
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::plan::{DriftResolution, Goal, RollbackChoice, Scope};
@@ -233,7 +233,7 @@ pub(crate) fn on_plan(state: &State, screen: &PlanState, action: Action) -> Resu
             Err(Unavailable::NothingWrong)
         }
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
-        Action::SavePlan if is_read_only(state, screen.cluster) => Err(Unavailable::ReadOnly),
+        Action::SavePlan if state.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
         Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
         Action::StopFirst if !screen.each().any(|one| offers_stop_first(state, one)) => {
             Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
@@ -288,11 +288,6 @@ pub(crate) fn is_blocked(plan: &Plan) -> bool {
     plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == Doing::Blocked)
 }
 
-fn is_read_only(state: &State, cluster: ClusterId) -> bool {
-    let guard = state.clusters.get(cluster).map(|one| one.guard);
-    state.config.settings.read_only || guard == Some(WriteProtection::ReadOnly)
-}
-
 /// Checks whether an action is possible on the change screen.
 pub(crate) fn on_change(state: &State, action: Action) -> Result<(), Unavailable> {
     match action {
@@ -319,7 +314,7 @@ fn order(state: &State, order: OperatorCommand) -> Result<(), Unavailable> {
     let seen = here(state)?;
     if seen.is_left_open() {
         return match order {
-            _ if is_read_only(state, screen.cluster) => Err(Unavailable::ReadOnly),
+            _ if state.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
             OperatorCommand::Stop => Err(Unavailable::ForeignChange),
             _ if seen.plan.is_none() => Err(Unavailable::Reading),
             _ => Ok(()),

@@ -287,7 +287,7 @@ fn row(
 }
 
 /// The keymap that all others inherit from.
-pub(super) const ROOT: &str = "default";
+const ROOT: &str = "default";
 
 /// Combines the compiled-in keymaps with the user's.
 pub(super) fn shelf<'t>(builtin: &'static [SourceText<'static>], user: &'t [SourceText<'t>]) -> FileCatalog<'t> {

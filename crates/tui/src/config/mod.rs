@@ -10,22 +10,18 @@ mod key;
 mod key_table;
 mod keymap;
 pub(crate) mod named_enum;
-mod settings;
-mod source_text;
 mod theme;
 
 pub use crate::action::{Action, KeyContext};
 pub use key::{Key, KeyParseError, KeySequence};
 pub use key_table::KeyTableRow;
 pub use keymap::{Binding, KeyMatch, Keymap};
-pub use settings::{
-    AvailableNames, ClusterSettings, EndpointSetting, JournalStore, NotificationKind, Settings,
-    VersionManifestSettings, VersionManifestSource,
-};
-pub use source_text::{ConfigWarning, SourceText};
+pub use pinnace_core::settings::{ConfigWarning, NotificationKind, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};
 
 use pinnace_core::contract::Contracts;
+use pinnace_core::settings::source_text::{self, WARNINGS};
+use pinnace_core::settings::{AvailableNames, Settings};
 
 /// The texts of the user's files, without the compiled-in ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -59,9 +55,6 @@ pub struct Config {
 
 /// The text of a new configuration file: every key explained, and none set.
 pub const CONFIG_TEMPLATE: &str = include_str!("template.toml");
-
-/// The most warnings that are listed: a file that is no configuration at all has one for each line.
-const WARNINGS: usize = 100;
 
 /// Builds the configuration from the user's texts. The warnings are in the order of settings, keymaps, themes,
 /// contracts, each once.
@@ -152,7 +145,7 @@ mod tests {
         assert_eq!(warnings, []);
         assert_eq!(settings.clusters.len(), 1);
         let named = |key: &&str| !set.iter().any(|line| line.trim_matches(['[', ']']).starts_with(key));
-        assert_eq!(settings::KEYS.iter().copied().find(|key| named(key)), None);
+        assert_eq!(pinnace_core::settings::KEYS.iter().copied().find(|key| named(key)), None);
     }
 
     #[test]

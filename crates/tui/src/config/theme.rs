@@ -16,9 +16,6 @@ use super::source_text::{ConfigWarning, SourceText};
 
 /// The theme that all others inherit from.
 pub(super) const ROOT: &str = "night";
-/// The name of the theme without a setting: it fits every terminal, as it brings no colours of its own.
-pub(super) const DEFAULT: &str = "ansi16";
-
 /// A style for every role.
 ///
 /// [`StyleRole::Screen`] is applied to the whole area first; the other roles set only what differs from it.
@@ -48,8 +45,8 @@ impl Theme {
     }
 
     /// Returns the style for a role.
-    pub fn style(&self, role: StyleRole) -> Style {
-        self.styles.get(role as usize).copied().unwrap_or_default()
+    pub fn style(&self, role: impl Into<StyleRole>) -> Style {
+        self.styles.get(role.into() as usize).copied().unwrap_or_default()
     }
 
     /// Returns the same theme, reduced to the colours a terminal can show.

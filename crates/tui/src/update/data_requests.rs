@@ -19,13 +19,12 @@ use crate::screens::pins::completion as complete;
 use crate::screens::plan::group_queue;
 use crate::state::{Screen, State};
 use pinnace_core::check;
+use pinnace_core::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::registry::Fact;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::Service;
 use pinnace_core::world::{ConnectionState, Observation};
 
-/// The interval at which the cause of a lasting failure is queried again.
-const AGAIN: Duration = Duration::from_secs(300);
 /// The interval at which the version manifest is read again, while a screen depends on it.
 const VERSIONS: Duration = Duration::from_secs(3600);
 
@@ -45,7 +44,8 @@ pub(crate) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         let is_shown = cluster == state.active;
         let mut wants = BTreeSet::new();
         if is_shown || state.fleet.listed.contains(&cluster) {
-            wants = causes(state, cluster);
+            let one = &mut state.clusters[cluster];
+            wants = failed_image_queries(&one.world, &mut one.facts, state.now);
             wants.extend(searched(state, cluster));
         }
         if is_shown && at_keys {
@@ -86,15 +86,8 @@ fn attend(state: &mut State, effects: &mut Vec<Effect>) {
 /// Emits the registries to watch, for each cluster whose services run from others than before.
 pub(crate) fn watch_registries(state: &mut State, effects: &mut Vec<Effect>) {
     for (cluster, one) in state.clusters.iter_mut() {
-        if !one.world.is_painted() || !std::mem::take(&mut one.has_new_services) {
-            continue;
-        }
-        let hosts = one.registries();
-        if hosts != one.watched {
-            one.unreachable.retain(|host, _| hosts.contains(host));
-            one.watched.clone_from(&hosts);
-            effects.push(Effect::WatchRegistries { cluster, hosts });
-        }
+        let hosts = one.recorder.registries.new_hosts(&one.world);
+        effects.extend(hosts.map(|hosts| Effect::WatchRegistries { cluster, hosts }));
     }
 }
 
@@ -119,7 +112,7 @@ fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effec
     let Some(one) = state.clusters.get_mut(cluster) else { return };
     let old = match one.facts.versions() {
         Fact::Known { at, .. } => now.since(*at) >= VERSIONS,
-        Fact::Failed { at, .. } => now.since(*at) >= AGAIN,
+        Fact::Failed { at, .. } => now.since(*at) >= ASK_AGAIN,
         Fact::Unknown | Fact::Pending => false,
     };
     if old && wants.contains(&FactQuery::Versions) {
@@ -140,26 +133,6 @@ fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effec
             cluster_lists::refresh(state);
         }
     }
-}
-
-/// Returns queries for the images that tasks could not get. They are repeated after a while, because the image
-/// may exist by now.
-fn causes(state: &mut State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    let now = state.now;
-    let Some(one) = state.clusters.get_mut(cluster) else { return BTreeSet::new() };
-    let mut wants = BTreeSet::new();
-    for image in one.world.failed_images() {
-        let want = FactQuery::Image(image.clone());
-        let old = match one.facts.image(image) {
-            Fact::Known { at, .. } | Fact::Failed { at, .. } => now.since(*at) >= AGAIN,
-            Fact::Unknown | Fact::Pending => false,
-        };
-        if old {
-            one.facts.renew(&want);
-        }
-        wants.insert(want);
-    }
-    wants
 }
 
 /// Returns queries about the images of all services, if the filter or the palette searches for what only a registry knows.

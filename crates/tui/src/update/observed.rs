@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use crate::clusters::ClusterId;
 use crate::screens::fleet::cluster_lists;
 use crate::state::{Screen, State};
-use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{Fact, FactQuery, FactSource, FactUpdate, LookupError};
+use pinnace_core::registry::{FactQuery, FactUpdate, LookupError};
 use pinnace_core::world::Observation;
 
 /// Notes that time or the layout changed the order of the rows, or how many lines they have.
@@ -22,7 +21,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     let (mut touched, mut is_only_services) = (BTreeSet::new(), true);
     for seen in seen {
         is_only_services &= is_about_services(&seen) || one.world.knows(&seen);
-        one.has_new_services |= !matches!(seen, Observation::Tasks { .. } | Observation::Running { .. });
+        one.recorder.registries.see(&seen);
         touched.extend(one.world.apply(seen, now));
     }
     for screen in &mut state.screens {
@@ -56,7 +55,8 @@ fn is_about_services(seen: &Observation) -> bool {
 /// Notes whether a registry answered.
 pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Option<&str>) {
     let now = state.now;
-    if state.clusters.get_mut(cluster).is_some_and(|one| one.note_registry(host, now, down)) {
+    if state.clusters.get_mut(cluster).is_some_and(|one| one.recorder.registries.note(&mut one.facts, host, now, down))
+    {
         // What the registry confirmed counts no longer, or may be asked for again.
         state.follow_up.knowledge = true;
         outdate_rows(state);
@@ -74,22 +74,6 @@ pub(super) fn failed(state: &mut State, cluster: ClusterId, want: FactQuery, why
 /// Takes the answer to a query.
 pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
     let Some(one) = state.clusters.get_mut(cluster) else { return };
-    if let FactUpdate::Image(reference, fact) = &learned
-        && let Ok(image) = ImageRef::parse(reference)
-    {
-        match fact {
-            Fact::Failed { why, at } if why.is_server_error() || matches!(why, LookupError::Unreachable(_)) => {
-                one.note_registry(&image.host, *at, Some(&why.text()));
-                // The engine was asked too.
-                one.note_engine_look_up(&image.host, false);
-            }
-            Fact::Known { at, via: FactSource::Registry, .. } => {
-                one.note_registry(&image.host, *at, None);
-            }
-            Fact::Known { via: FactSource::Engine, .. } => one.note_engine_look_up(&image.host, true),
-            Fact::Known { .. } | Fact::Failed { .. } | Fact::Unknown | Fact::Pending => {}
-        }
-    }
     let reference = match &learned {
         FactUpdate::Image(reference, _) | FactUpdate::ImageInfo(reference, _) => Some(reference.clone()),
         // The rows say nothing of these, but a filter may ask for them.
@@ -100,6 +84,6 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Secret(..)
         | FactUpdate::Login(..) => None,
     };
-    one.facts.take(learned);
+    one.recorder.registries.learn(&mut one.facts, learned);
     state.follow_up.rows |= cluster_lists::outdate_images(state, cluster, reference.as_deref());
 }

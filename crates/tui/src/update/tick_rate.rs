@@ -40,7 +40,7 @@ pub fn pace(state: &State) -> TickRate {
     } else if change::is_moving(state)
         || state.cluster().facts.awaited().is_some()
         || state.screens.last().is_some_and(waits)
-        || state.clusters.iter().any(|(_, one)| one.noted.has_news)
+        || state.clusters.iter().any(|(_, one)| one.recorder.has_news())
     {
         TickRate::Seconds
     } else {

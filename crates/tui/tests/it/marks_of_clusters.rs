@@ -54,9 +54,9 @@ fn planned(width: u16, height: u16) -> State {
 /// Returns the cluster, the id of the plan and the reason that the effects apply.
 fn applied(effects: &[Effect]) -> Option<(&'static str, String, String)> {
     effects.iter().find_map(|effect| match effect {
-        Effect::Apply { cluster, plan, why, .. } => {
+        Effect::Execute { cluster, admitted, .. } => {
             let name = CLUSTERS.into_iter().find(|name| id(name) == *cluster).unwrap();
-            Some((name, plan.id.clone(), why.clone()))
+            Some((name, admitted.plan().id.clone(), admitted.reason().to_owned()))
         }
         _ => None,
     })

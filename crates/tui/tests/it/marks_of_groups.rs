@@ -23,7 +23,7 @@ fn planned(width: u16, height: u16) -> State {
 /// Returns the group and the id of the plan that the effects apply.
 fn applied(effects: &[Effect]) -> Option<(String, String)> {
     effects.iter().find_map(|effect| match effect {
-        Effect::Apply { plan, .. } => Some((plan.group.name.clone(), plan.id.clone())),
+        Effect::Execute { admitted, .. } => Some((admitted.plan().group.name.clone(), admitted.plan().id.clone())),
         _ => None,
     })
 }

@@ -42,7 +42,7 @@ fn the_list_opens_the_plan_of_what_is_picked() {
     assert_eq!((planned(&state), state.modal.is_none()), (Some((NodeAction::Pause, "mgr-1-id")), true));
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
-        Effect::Apply { plan, .. } => plan.units[0].node_action(),
+        Effect::Execute { admitted, .. } => admitted.plan().units[0].node_action(),
         _ => None,
     });
     assert_eq!(applied, Some(NodeAction::Pause));
@@ -70,9 +70,13 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
     let node = node.to_owned();
     let text = lines_of(&state).join("\n");
     assert!(text.contains("the removal cannot be taken back") && text.contains("docker swarm join"), "{text}");
-    assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Apply { .. })), "a warning is open");
+    assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Execute { .. })), "a warning is open");
     let effects = press(&mut state, "w a");
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Apply { plan, .. } if plan.removes_nodes())));
+    assert!(
+        effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.plan().removes_nodes()))
+    );
     // It came back while the plan was on the screen.
     let mut state = on_node(120, 40, 0);
     press(&mut state, "o");
@@ -81,7 +85,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
     let mut nodes = six_nodes();
     nodes.iter_mut().find(|one| one.id == node).unwrap().state = NodeState::Ready;
     observe(&mut state, vec![Observation::Nodes(nodes)]);
-    assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Apply { .. })), "it is ready again");
+    assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Execute { .. })), "it is ready again");
 }
 
 fn observe(state: &mut State, seen: Vec<Observation>) {

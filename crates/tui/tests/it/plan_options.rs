@@ -77,8 +77,10 @@ fn why_is_typed_and_goes_with_it() {
     press(&mut state, "esc");
     assert_eq!(shown(&state).why, "alarm 4711", "esc takes back what was typed");
     let effects = press(&mut state, "a");
-    let why = effects.iter().find_map(|effect| if let Effect::Apply { why, .. } = effect { Some(why) } else { None });
-    assert_eq!(why.map(String::as_str), Some("alarm 4711"));
+    let why = effects
+        .iter()
+        .find_map(|effect| if let Effect::Execute { admitted, .. } = effect { Some(admitted.reason()) } else { None });
+    assert_eq!(why, Some("alarm 4711"));
 }
 
 #[test]

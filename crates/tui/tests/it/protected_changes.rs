@@ -22,7 +22,7 @@ fn left() -> State {
 /// Returns the order and the reason with which the effects take a change over.
 fn resumed(effects: &[Effect]) -> Option<(OperatorCommand, &str)> {
     effects.iter().find_map(|effect| match effect {
-        Effect::Resume { order, why, .. } => Some((*order, why.as_str())),
+        Effect::Execute { admitted, .. } => Some((admitted.takeover()?.order, admitted.reason())),
         _ => None,
     })
 }

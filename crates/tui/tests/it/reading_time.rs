@@ -16,7 +16,7 @@ fn type_at(state: &mut State, gap: i64, keys: &str) -> usize {
         let at = Time(state.now.0 + gap);
         effects.extend(update(state, ArrivedMsg { at, msg: Msg::Key(key.parse().unwrap()) }));
     }
-    effects.iter().filter(|effect| matches!(effect, Effect::Apply { .. })).count()
+    effects.iter().filter(|effect| matches!(effect, Effect::Execute { .. })).count()
 }
 
 fn text(state: &State) -> String {

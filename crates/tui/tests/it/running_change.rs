@@ -199,11 +199,11 @@ fn pins_become_a_plan_a_change_and_are_in_force() {
     assert!(copied.contains(&Effect::Copy(line)), "{copied:?}");
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
-        Effect::Apply { cluster: ClusterId::FIRST, plan, mode, .. } => Some((plan.clone(), *mode)),
+        Effect::Execute { cluster: ClusterId::FIRST, admitted, mode } => Some((admitted.plan(), *mode)),
         _ => None,
     });
     let (plan, mode) = applied.unwrap();
-    assert_eq!((*plan, mode.on_failure, mode.asks), (shown.clone(), OnFailure::RollBackUnit, true));
+    assert_eq!((plan.clone(), mode.on_failure, mode.asks), (shown.clone(), OnFailure::RollBackUnit, true));
     assert_eq!((state.screens.len(), state.context()), (1, KeyContext::Change));
     send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: shown.id, change: CHANGE.into() });
     assert_eq!(
@@ -242,7 +242,7 @@ fn a_change_given_up_is_offered_again_as_the_journal_has_it() {
     let mut state = scenario::left(120, 40);
     let effects = press(&mut state, "C C");
     let resumed = effects.iter().find_map(|effect| match effect {
-        Effect::Resume { change, plan, .. } => Some((change.clone(), plan.clone())),
+        Effect::Execute { admitted, .. } => Some((admitted.takeover()?.change.clone(), admitted.plan().id.clone())),
         _ => None,
     });
     let (change, plan) = resumed.unwrap();
@@ -251,7 +251,11 @@ fn a_change_given_up_is_offered_again_as_the_journal_has_it() {
     send(&mut state, Msg::ChangeEnded { cluster: ClusterId::FIRST, change, text: "given up".into() });
     let screen = crate::screens::lines_of(&state).join("\n");
     assert!(screen.contains("Detached by") && screen.contains(" unknown"), "{screen}");
-    assert!(press(&mut state, "K enter").iter().any(|effect| matches!(effect, Effect::Resume { .. })));
+    assert!(
+        press(&mut state, "K enter")
+            .iter()
+            .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.takeover().is_some()))
+    );
 }
 
 #[test]
@@ -457,10 +461,10 @@ fn a_change_left_open_is_offered_by_images_and_taken_over() {
     assert!(screen.contains("bring n1 on mgr-2, n2 on mgr-2 to 18.3-spock5.0.6-standard-2@2f2e"), "{screen}");
     let effects = press(&mut state, "R enter");
     let resumed = effects.iter().find_map(|effect| match effect {
-        Effect::Resume { change, order, plan, .. } => Some((change.clone(), *order, plan.clone())),
+        Effect::Execute { admitted, .. } => Some((admitted.takeover()?.order, admitted.plan().id.clone())),
         _ => None,
     });
-    let (_, order, plan) = resumed.unwrap();
+    let (order, plan) = resumed.unwrap();
     assert_eq!(order, OperatorCommand::RollBack);
     assert_eq!(
         state.clusters[ClusterId::FIRST].local_changes[0].stage,
@@ -472,7 +476,10 @@ fn a_change_left_open_is_offered_by_images_and_taken_over() {
     );
     assert!(state.notice.as_ref().unwrap().text.contains("somebody was first"), "{:?}", state.notice);
     let again = press(&mut state, "R enter");
-    assert!(again.iter().any(|effect| matches!(effect, Effect::Resume { .. })), "it may be taken over later");
+    assert!(
+        again.iter().any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.takeover().is_some())),
+        "it may be taken over later"
+    );
 }
 
 #[test]
@@ -518,11 +525,11 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     assert_eq!(plan.shown, before, "the plan on screen never changes by itself");
     assert_eq!(plan.fresh, Freshness::Stale("storefront-n1-host-2 runs 18.3-spock5.0.6-standard-2 now".into()));
     let effects = press(&mut state, "a");
-    assert!(!effects.iter().any(|effect| matches!(effect, Effect::Apply { .. })));
+    assert!(!effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })));
     press(&mut state, "ctrl-r");
     found(&mut state, GOOD, '1');
     let effects = press(&mut state, "a");
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Apply { .. })), "{:?}", state.notice);
+    assert!(effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })), "{:?}", state.notice);
 }
 
 #[test]
@@ -548,7 +555,7 @@ fn rollback_asks_for_what_the_cursor_is_on() {
 
 #[test]
 fn a_protected_cluster_wants_a_reason_and_its_name() {
-    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Apply { .. }));
+    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::plan(120, 40);
     state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     let name = state.clusters[ClusterId::FIRST].name.clone();
@@ -561,13 +568,15 @@ fn a_protected_cluster_wants_a_reason_and_its_name() {
     assert!(state.notice.as_ref().unwrap().text.contains(&format!("the name of this cluster is {name}")));
     scenario::type_text(&mut state, &name);
     let effects = press(&mut state, "enter");
-    let why = effects.iter().find_map(|effect| if let Effect::Apply { why, .. } = effect { Some(why) } else { None });
-    assert_eq!(why.map(String::as_str), Some("CVE-2026-1"));
+    let why = effects
+        .iter()
+        .find_map(|effect| if let Effect::Execute { admitted, .. } = effect { Some(admitted.reason()) } else { None });
+    assert_eq!(why, Some("CVE-2026-1"));
 }
 
 #[test]
 fn a_protected_cluster_returns_to_what_ran_without_typing() {
-    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Apply { .. }));
+    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::back(120, 40);
     state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     assert!(!applied(&press(&mut state, "a")));
@@ -576,7 +585,7 @@ fn a_protected_cluster_returns_to_what_ran_without_typing() {
 
 #[test]
 fn a_read_only_cluster_applies_nothing() {
-    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Apply { .. }));
+    let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::plan(120, 40);
     state.clusters[ClusterId::FIRST].guard = WriteProtection::ReadOnly;
     assert!(!applied(&press(&mut state, "a")));

@@ -317,7 +317,7 @@ pub fn begun(width: u16, height: u16) -> State {
 pub fn applied(mut state: State) -> State {
     let effects = press(&mut state, "a");
     let plan = effects.iter().find_map(|effect| match effect {
-        Effect::Apply { plan, .. } => Some(plan.id.clone()),
+        Effect::Execute { admitted, .. } => Some(admitted.plan().id.clone()),
         _ => None,
     });
     send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });

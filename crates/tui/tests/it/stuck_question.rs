@@ -81,7 +81,12 @@ fn a_takeover_says_what_it_waits_for_and_until_when() {
         let seen = vec![Observation::ChangeSlot(Box::new(slot))];
         scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
         let effects = press(&mut state, "C enter");
-        assert!(effects.iter().any(|effect| matches!(effect, Effect::Resume { .. })), "{effects:?}");
+        assert!(
+            effects
+                .iter()
+                .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.takeover().is_some())),
+            "{effects:?}"
+        );
         let text = crate::screens::lines_of(&state).join("\n");
         assert!(text.contains(expected), "{text}");
         assert_eq!(text.contains("it is yours"), !owner.is_empty(), "{text}");

@@ -1,15 +1,12 @@
 //! Plans that were overtaken between their making and their claim.
 
-use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::pins::{PinScope, set};
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
 use pinnace_core::registry::Facts;
 use pinnace_core::selector;
-use pinnace_engine::execute::{
-    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute, new_change,
-};
-use tokio::sync::mpsc;
+use pinnace_engine::execute::StartRefusal;
 
+use crate::scripts::safety::admission::carried_out;
 use crate::scripts::*;
 
 async fn planned(operator: &Operator, service: &str) -> Plan {
@@ -19,20 +16,6 @@ async fn planned(operator: &Operator, service: &str) -> Plan {
     let text = set("", &PinScope::Service(service.to_owned()), &format!("{HUB}/app:2"));
     let goal = Goal::Pins { group, text, set: std::collections::BTreeSet::new() };
     cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut Facts::default()).await.unwrap().plan
-}
-
-async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOutcome, StartRefusal> {
-    let options = ExecuteOptions {
-        mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },
-        settle: Duration::ZERO,
-        stuck: Duration::from_secs(60),
-        by: "second".into(),
-        why: String::new(),
-    };
-    let (_orders, inbox) = mpsc::unbounded_channel();
-    let (events, _told) = mpsc::unbounded_channel();
-    let start = ExecutionStart::New { plan: Box::new(plan), change: new_change() };
-    execute(operator.given.cluster.clone(), start, options, ChangeChannels { orders: inbox, events }).await
 }
 
 #[tokio::test(start_paused = true)]

@@ -20,10 +20,12 @@ mod swarm_checks;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 
-use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered};
+use pinnace_core::admission::Request;
+use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered, Progress};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, execute};
 use tokio::sync::mpsc;
 
+use super::safety::admission::admitted;
 use super::*;
 use context::Stage;
 use faulty_connection::{Fault, Line};
@@ -119,25 +121,23 @@ impl Someone {
         stage.judge(|judge| judge.impatient = true);
         let Some(change) = unfinished(stage).await else { return "nothing to take".into() };
         let cluster = &self.given.cluster;
-        let Ok(slots) = cluster.journal.slots().await else { return "cannot read".into() };
-        let (Some(slot), Ok(Some(record))) =
-            (slots.into_iter().find(|slot| slot.change == change), cluster.journal.record(&change).await)
-        else {
-            return "cannot read".into();
-        };
+        let Ok(Some(record)) = cluster.journal.record(&change).await else { return "cannot read".into() };
         let order = match order {
             OperatorCommand::Continue => Ordered::Continue,
             OperatorCommand::RollBack => Ordered::RollBack,
             OperatorCommand::KeepAsIs => Ordered::KeepAsIs,
             OperatorCommand::Detach => Ordered::Detach,
         };
-        let start = ExecutionStart::Resume { slot: Box::new(slot), record: Box::new(record), order: Some(order) };
+        let progress = Progress::new(record.plan.units.len());
+        let admitted = admitted(Request::TakeOver { change: &change, plan: &record.plan, progress: &progress, order });
+        let Ok(start) = ExecutionStart::prepare(cluster, admitted, change, |_| true).await else {
+            return "cannot read".into();
+        };
         let options = ExecuteOptions {
             mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },
             settle: Duration::ZERO,
             stuck: Duration::from_secs(10),
             by: "impatient".into(),
-            why: String::new(),
         };
         let (_orders, inbox) = mpsc::unbounded_channel();
         let (events, _told) = mpsc::unbounded_channel();

@@ -1,5 +1,6 @@
 //! Guards, and slips of the hand.
 
+pub(super) mod admission;
 mod guards;
 mod protected;
 mod read_only;

@@ -2,7 +2,6 @@
 
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::swarm::GroupKey;
-use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, execute, new_change};
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -43,17 +42,7 @@ async fn put_in_force(operator: &Operator, group: &str, text: &str) {
     plan.findings.clear();
     plan.units.clear();
     plan.id = pinnace_core::plan::identity(&plan);
-    let ((_orders, inbox), (events, _heard)) =
-        (tokio::sync::mpsc::unbounded_channel(), tokio::sync::mpsc::unbounded_channel());
-    let mode = pinnace_core::change::ExecutionPolicy {
-        on_failure: pinnace_core::change::OnFailure::Stop,
-        step: false,
-        asks: false,
-    };
-    let (settle, stuck) = (Duration::ZERO, Duration::from_secs(60));
-    let options = ExecuteOptions { mode, settle, stuck, by: "ann".into(), why: String::new() };
-    let start = ExecutionStart::New { plan: Box::new(plan), change: new_change() };
-    execute(cluster.clone(), start, options, ChangeChannels { orders: inbox, events }).await.unwrap();
+    super::admission::carried_out(operator, plan).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

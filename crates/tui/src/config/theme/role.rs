@@ -3,6 +3,7 @@
 use ratatui::style::Modifier;
 
 use crate::config::named_enum::named;
+use pinnace_core::settings::AccentColor;
 
 named! {
     /// The purpose of a colour.
@@ -48,6 +49,19 @@ named! {
         TintBlue, "tint-blue", "Blue text of a log line, and the name of a task.";
         TintViolet, "tint-violet", "Magenta text of a log line, and the name of a task.";
         Popup, "popup", "The background of a window; applied over `screen`.";
+    }
+}
+
+impl From<AccentColor> for StyleRole {
+    fn from(color: AccentColor) -> Self {
+        match color {
+            AccentColor::Red => Self::TintRed,
+            AccentColor::Amber => Self::TintAmber,
+            AccentColor::Green => Self::TintGreen,
+            AccentColor::Cyan => Self::TintCyan,
+            AccentColor::Blue => Self::TintBlue,
+            AccentColor::Violet => Self::TintViolet,
+        }
     }
 }
 

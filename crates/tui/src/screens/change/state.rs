@@ -5,14 +5,12 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::change::{
-    ChangeEvent, CommandContext, ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question, offer,
-};
+use pinnace_core::change::{ChangeEvent, CommandContext, OperatorCommand, Progress, Question, offer};
 pub use pinnace_core::change::{image_at, unit_name};
 use pinnace_core::journal::{ChangeEntry, GroupHistory, UnitState};
 use pinnace_core::plan::{Plan, Scope, TaskForecast, Unit, UnitAction, UnitObject};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 
 use crate::availability::Unavailable;
@@ -20,6 +18,7 @@ use crate::screens::change::advance::ChangeAdvance;
 use crate::screens::change::failed_task::FailedTaskLog;
 use crate::selection::Selection;
 use crate::state::ClusterState;
+use pinnace_core::admission::{Consent, Request};
 
 /// A change that this console carries out or carried out.
 #[derive(Clone, Debug)]
@@ -108,12 +107,25 @@ pub struct ChangeScreenState {
     pub failed: Option<FailedTaskLog>,
     /// The operator's reason for taking the change over; may be empty.
     pub why: String,
+    /// The name that the operator typed for the cluster.
+    pub(crate) named: Option<String>,
 }
 
 impl ChangeScreenState {
     /// Makes the screen of a change, which follows the unit that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeId) -> Self {
-        Self { cluster, group, id, unit: None, failed: None, why: String::new() }
+        Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None }
+    }
+
+    /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
+    pub(crate) fn takeover<'a>(&'a self, seen: &'a ShownChange<'a>, order: OperatorCommand) -> Option<Request<'a>> {
+        let ChangeId::Change(change) = &self.id else { return None };
+        seen.is_left_open().then_some(Request::TakeOver { change, plan: seen.plan?, progress: &seen.progress, order })
+    }
+
+    /// Returns what the operator has agreed to. That includes the risks, which the question before every takeover names.
+    pub(crate) fn consent(&self) -> Consent {
+        Consent { warnings: true, cluster: self.named.clone(), reason: self.why.clone(), ..Consent::default() }
     }
 
     /// Returns the change, and the service and image of the unit under the cursor. The scope is the whole group.
@@ -280,17 +292,6 @@ pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<Change
     }
     let entry = cluster.world.history(group).unfinished()?;
     Some(ChangeId::Change(entry.slot.change.clone()))
-}
-
-/// Returns the mode in which this console carries out a change of a group.
-pub fn mode(group: &GroupKey, stepping: crate::screens::plan::state::PauseMode) -> ExecutionPolicy {
-    let on_failure = match group.kind {
-        GroupKind::Database => OnFailure::RollBackUnit,
-        GroupKind::Stack | GroupKind::Service => OnFailure::RollBackAll,
-        // What a drain moved does not come back with the availability: only a person can decide.
-        GroupKind::Nodes => OnFailure::Stop,
-    };
-    ExecutionPolicy { on_failure, step: stepping == crate::screens::plan::state::PauseMode::On, asks: true }
 }
 
 /// Returns what a unit changes, before and after, in full: its image or another value.

@@ -11,19 +11,22 @@ use crate::msg::Effect;
 use crate::screens::change::details;
 use crate::screens::change::lookup::{at_work, shown};
 use crate::screens::change::state::{
-    ChangeId, ChangeScreenState, ChangeStage, LocalChange, ShownChange, StopRequest, describe, find, image_at, mode,
-    open_in, target, unit_name,
+    ChangeId, ChangeScreenState, ChangeStage, LocalChange, ShownChange, StopRequest, describe, find, image_at, open_in,
+    target, unit_name,
 };
-use crate::screens::plan::state::PauseMode;
 use crate::screens::plan::{group_queue, protected};
 use crate::screens::{ActionOutcome, NavigationTarget};
 use crate::state::{Screen, State};
-use pinnace_core::change::{ChangeEvent, ChangeEventKind as Happened, OperatorCommand, Progress, Question as Put};
+use pinnace_core::admission::admit;
+use pinnace_core::change::{
+    ChangeEvent, ChangeEventKind as Happened, ExecutionPolicy, OperatorCommand, Progress, Question as Put,
+};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::failed_here;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::PlanKind;
 use pinnace_core::sanitize::clean;
+use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
 
 use crate::update::body;
@@ -269,15 +272,19 @@ pub(crate) fn order(state: &mut State, order: OperatorCommand, effects: &mut Vec
         effects.push(Effect::OperatorCommand { cluster: screen.cluster, change, order });
         return;
     }
+    let Some(request) = screen.takeover(&seen, order) else { return };
+    let admitted = match admit(request, state.guard(screen.cluster), &screen.consent()) {
+        Ok(admitted) => admitted,
+        Err(needs) => return state.say(Severity::Warning, format!("not started: {}", needs[0]), ""),
+    };
     let Some(local) = resumed(&seen, &change, state.now) else { return };
     // As in its plan: nobody knows which instance is the primary.
     let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
-    let mode = mode(&screen.group, if roles_unknown { PauseMode::On } else { PauseMode::Off });
-    let plan = local.plan.id.clone();
+    let mode = ExecutionPolicy { step: roles_unknown, ..default_policy(&screen.group, true) };
     if let Some(one) = state.clusters.get_mut(screen.cluster) {
         one.begin(local);
     }
-    effects.push(Effect::Resume { cluster: screen.cluster, change, order, plan, mode, why: screen.why });
+    effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
 }
 
 fn resumed(seen: &ShownChange<'_>, change: &str, now: pinnace_core::time::Time) -> Option<LocalChange> {

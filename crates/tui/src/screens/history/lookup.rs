@@ -31,6 +31,6 @@ pub(crate) fn queries(state: &State, screen: &HistoryState) -> BTreeSet<FactQuer
     let near = items.iter().skip_while(is_above).take(usize::from(state.size.height));
     let unread = near.filter_map(|item| item.entry.change()).filter(|change| change.record.is_none());
     let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
-    let of_events = state.clusters.get(screen.cluster).map(|cluster| &cluster.noted.queries);
+    let of_events = state.clusters.get(screen.cluster).map(|cluster| cluster.recorder.queries());
     records.chain(of_events.into_iter().flatten().cloned()).collect()
 }

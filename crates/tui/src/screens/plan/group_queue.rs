@@ -4,17 +4,19 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use crate::screens::change::lookup::{at_work, shown};
-use pinnace_core::change::{Progress, Question};
+use pinnace_core::admission::Admitted;
+use pinnace_core::change::{ExecutionPolicy, Progress, Question};
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::registry::FactQuery;
+use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::ConnectionState;
 
 use crate::clusters::ClusterId;
 use crate::msg::Effect;
-use crate::screens::change::state::{ChangeId, ChangeScreenState, ChangeStage, LocalChange, StopRequest, mode};
-use crate::screens::plan::readiness::obstacle_of;
+use crate::screens::change::state::{ChangeId, ChangeScreenState, ChangeStage, LocalChange, StopRequest};
+use crate::screens::plan::readiness::admitted;
 use crate::screens::plan::state::{Freshness, PauseMode, PlanState};
 use crate::state::{Screen, State};
 
@@ -38,7 +40,7 @@ enum QueueStep {
     /// The change runs, or the next plan is compared with the swarm.
     Wait,
     /// The next plan can be applied.
-    Begin,
+    Begin(Admitted),
     /// All groups are changed.
     End,
     /// The rest is not applied, for this reason.
@@ -96,16 +98,20 @@ impl GroupQueue {
         if next.fresh == Freshness::Checking || one.world.link == ConnectionState::Connecting {
             return QueueStep::Wait;
         }
-        obstacle_of(state, next).map_or(QueueStep::Begin, QueueStep::GiveUp)
+        admitted(state, next).map_or_else(QueueStep::GiveUp, QueueStep::Begin)
     }
 }
 
 /// Applies the plans: the first now, the others one after another.
 pub(crate) fn begin(state: &mut State, mut plans: VecDeque<PlanState>, effects: &mut Vec<Effect>) {
     let Some(first) = plans.pop_front() else { return };
+    let admitted = match admitted(state, &first) {
+        Ok(admitted) => admitted,
+        Err(why) => return state.say(Severity::Warning, format!("not applied: {why}"), ""),
+    };
     let queue =
         GroupQueue { cluster: first.cluster, current: id_of(&first), begun: 1, waiting: plans, is_stopped: false };
-    let screen = apply(state, first, effects);
+    let screen = apply(state, first, admitted, effects);
     // The way back from the new change leads past the ended one that it came from.
     let is_left = |screen: &Screen| match screen {
         Screen::Plan(_) | Screen::Pins(_) => true,
@@ -126,9 +132,9 @@ fn id_of(plan: &PlanState) -> (GroupKey, String) {
 }
 
 /// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
-fn apply(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) -> Screen {
-    let (cluster, plan, why) = (screen.cluster, screen.shown.plan, screen.why);
-    let mode = mode(&plan.group, screen.stepping);
+fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut Vec<Effect>) -> Screen {
+    let (cluster, plan) = (screen.cluster, screen.shown.plan);
+    let mode = ExecutionPolicy { step: screen.stepping == PauseMode::On, ..default_policy(&plan.group, true) };
     let progress = Progress::new(plan.units.len());
     let keeps_draft = !state.screens.iter().any(|screen| matches!(screen, Screen::Pins(_)));
     let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::Claiming, progress, state.now);
@@ -141,7 +147,7 @@ fn apply(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) -> Scr
         marks.nodes.remove(&unit.service_id);
     }
     let (group, id) = (plan.group.clone(), ChangeId::Plan(plan.id.clone()));
-    effects.push(Effect::Apply { cluster, plan: Box::new(plan), mode, why });
+    effects.push(Effect::Execute { cluster, admitted, mode });
     Screen::Change(ChangeScreenState::new(cluster, group, id))
 }
 
@@ -171,11 +177,11 @@ pub(crate) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
                     change.not_applied = Some(format!("{names}: {why}"));
                 }
             }
-            QueueStep::Begin => {
+            QueueStep::Begin(admitted) => {
                 let Some(next) = queue.waiting.pop_front() else { continue };
                 let (cluster, (group, _)) = (queue.cluster, std::mem::replace(&mut queue.current, id_of(&next)));
                 (queue.cluster, queue.begun) = (next.cluster, queue.begun + 1);
-                let screen = apply(state, next, effects);
+                let screen = apply(state, next, admitted, effects);
                 // Who watches the changes sees the next one; who left them stays where he is.
                 let is_watched = |top: &&mut Screen| matches!(top, Screen::Change(top) if top.cluster == cluster && top.group == group);
                 if let Some(top) = state.screens.last_mut().filter(is_watched) {

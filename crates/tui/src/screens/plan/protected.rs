@@ -7,39 +7,60 @@ use crate::clusters::ClusterId;
 use crate::dialogs::state::{ActionToConfirm, FooterInputPurpose};
 use crate::dialogs::update::{open_empty_line, open_line};
 use crate::msg::Effect;
-use crate::screens;
 use crate::screens::change::lookup::shown;
-use crate::screens::change::state::ShownChange;
 use crate::screens::change::update as change;
 use crate::screens::plan::update::confirm;
-use crate::state::{Screen, State, WriteProtection};
+use crate::state::{Screen, State};
+use pinnace_core::admission::{Need, Request};
 use pinnace_core::finding::Severity;
 use pinnace_core::sanitize::clean;
 
-/// Returns the protected clusters whose names must be typed before an action on the top screen. What returns to what ran needs
-/// no typing: it is for incidents.
-fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId> {
-    let mut clusters = BTreeSet::new();
+/// Returns the clusters on which an action of the top screen has a need of this kind.
+fn clusters_with(state: &State, what: ActionToConfirm, is_kind: fn(&Need) -> bool) -> BTreeSet<ClusterId> {
+    let has =
+        |request: Request<'_>, cluster, consent| request.needs(state.guard(cluster), &consent).iter().any(is_kind);
     match (state.screens.last(), what) {
         (Some(Screen::Plan(screen)), ActionToConfirm::Apply) => {
-            let changes = screen.each().filter(|plan| !plan.is_left_out() && !plan.shown.plan.returns_to_what_ran());
-            clusters.extend(changes.map(|plan| plan.cluster));
+            let plans = screen.each().filter(|plan| !plan.is_left_out());
+            plans.filter(|plan| has(plan.request(), plan.cluster, plan.consent())).map(|plan| plan.cluster).collect()
         }
         (Some(Screen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
-            let left = shown(state, screen).filter(ShownChange::is_left_open);
-            let returns = |seen: &ShownChange<'_>| seen.plan.is_some_and(|plan| order.returns_to_what_ran(plan));
-            clusters.extend(left.filter(|seen| !returns(seen)).map(|_| screen.cluster));
+            let seen = shown(state, screen);
+            let request = seen.as_ref().and_then(|seen| screen.takeover(seen, order));
+            request
+                .filter(|request| has(*request, screen.cluster, screen.consent()))
+                .map(|_| screen.cluster)
+                .into_iter()
+                .collect()
         }
+        _ => BTreeSet::new(),
+    }
+}
+
+fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId> {
+    clusters_with(state, what, |need| matches!(need, Need::ClusterName(_)))
+}
+
+/// Sets the typed name for one cluster of the top screen; `None` removes the names of all.
+fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
+    let set = |cluster, named: &mut Option<String>| {
+        if typed.is_none_or(|(of, _)| of == cluster) {
+            *named = typed.map(|(_, name)| name.to_owned());
+        }
+    };
+    match state.screens.last_mut() {
+        Some(Screen::Plan(screen)) => screen.each_mut(|plan| set(plan.cluster, &mut plan.named)),
+        Some(Screen::Change(screen)) => set(screen.cluster, &mut screen.named),
         _ => {}
     }
-    clusters.retain(|cluster| state.clusters[*cluster].guard == WriteProtection::Protected);
-    clusters
 }
 
 /// Asks for the reason or for the name of a cluster, if the action needs them; returns whether it asks.
 pub(crate) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
+    // A name holds for one attempt.
+    set_name(state, None);
     let Some(cluster) = clusters_to_name(state, what).first().copied() else { return false };
-    if screens::line(state, FooterInputPurpose::Reason).is_some_and(|why| !why.trim().is_empty()) {
+    if clusters_with(state, what, |need| matches!(need, Need::Reason(_))).is_empty() {
         ask_name(state, cluster, what);
         return true;
     }
@@ -65,13 +86,14 @@ fn ask_name(state: &mut State, cluster: ClusterId, what: ActionToConfirm) {
 pub(crate) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, effects: &mut Vec<Effect>) {
     state.modal = None;
     let (cluster, name) = (state.active, state.cluster().name.clone());
-    if typed.trim() != name {
+    set_name(state, Some((cluster, typed.trim())));
+    let unnamed = clusters_to_name(state, what);
+    if unnamed.contains(&cluster) {
         let text = format!("not confirmed: the name of this cluster is {}", clean(&name));
         state.say(Severity::Warning, text, "type it, or press esc to cancel");
         return ask_name(state, cluster, what);
     }
-    let next = clusters_to_name(state, what).into_iter().find(|other| *other > cluster);
-    match (next, what) {
+    match (unnamed.first().copied(), what) {
         (Some(next), _) => ask_name(state, next, what),
         (None, ActionToConfirm::OperatorCommand(order)) => change::confirm(state, order),
         (None, _) => confirm(state, false, effects),

@@ -1,10 +1,11 @@
 //! Whether the plan on the screen can be applied now.
 
-use pinnace_core::plan::Consent;
+use pinnace_core::admission::{Admitted, Need, admit};
 use pinnace_core::sanitize::clean;
+use pinnace_core::world::ConnectionState;
 
-use crate::screens::plan::state::{AcknowledgementState, Freshness, PlanState};
-use crate::state::{State, WriteProtection};
+use crate::screens::plan::state::PlanState;
+use crate::state::State;
 
 /// Returns the reason why the plan on the screen cannot be applied now; `None` if it can. Of several groups, those without
 /// anything to do are left out.
@@ -23,27 +24,26 @@ pub fn obstacle(state: &State, screen: &PlanState) -> Option<String> {
 }
 
 /// Returns the reason why the plan of one group cannot be applied now.
-pub(super) fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
+fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
     let cluster = state.clusters.get(screen.cluster)?;
-    if let Some(mistake) = &state.config.settings.locked_by {
-        return Some(format!("read-only: line {} of the configuration has a mistake", mistake.line));
+    let needs = screen.request().needs(state.guard(screen.cluster), &screen.consent());
+    let need = needs.into_iter().find(|need| !need.is_question());
+    let of_cluster = match need {
+        Some(Need::Locked(_) | Need::ReadOnly) => None,
+        // First: whatever else stands in the way cannot be mended without the cluster.
+        _ if cluster.world.link != ConnectionState::Live => {
+            Some(format!("cluster {} does not answer", cluster.title()))
+        }
+        Some(Need::Incomplete | Need::Checking | Need::Stale(_)) => None,
+        _ => cluster.world.degradation().and_then(|limit| limit.obstacle(state.offset)),
+    };
+    of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))
+}
+
+/// Admits the plan of one group; the error is the reason why it cannot be applied now.
+pub(super) fn admitted(state: &State, screen: &PlanState) -> Result<Admitted, String> {
+    if let Some(why) = obstacle_of(state, screen) {
+        return Err(why);
     }
-    if state.config.settings.read_only || cluster.guard == WriteProtection::ReadOnly {
-        return Some("this cluster is read-only here".to_owned());
-    }
-    // First: whatever else stands in the way cannot be mended without the cluster.
-    if !matches!(cluster.world.link, pinnace_core::world::ConnectionState::Live) {
-        return Some(format!("cluster {} does not answer", clean(cluster.title())));
-    }
-    match &screen.fresh {
-        Freshness::Incomplete => return Some("the plan is still incomplete".to_owned()),
-        Freshness::Checking => return Some("something changed, and the plan is being checked".to_owned()),
-        Freshness::Stale(moved) => return Some(format!("stale: {moved}; plan again first")),
-        Freshness::UpToDate => {}
-    }
-    if let Some(obstacle) = cluster.world.degradation().and_then(|limit| limit.obstacle(state.offset)) {
-        return Some(clean(&obstacle));
-    }
-    let said = |warnings| warnings == AcknowledgementState::Given;
-    screen.shown.obstacle(Consent { warnings: said(screen.warnings), unchecked: said(screen.unchecked) })
+    admit(screen.request(), state.guard(screen.cluster), &screen.consent()).map_err(|needs| needs[0].to_string())
 }

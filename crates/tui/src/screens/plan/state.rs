@@ -4,15 +4,16 @@ use crate::clusters::ClusterId;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+pub use pinnace_core::admission::Freshness;
+use pinnace_core::admission::{Consent, Request};
 use pinnace_core::check;
 use pinnace_core::export;
 use pinnace_core::finding::{Code, Guess};
 use pinnace_core::image::digest_of;
-use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, identity, moved, plan, plural};
+use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, identity, plan, plural};
 use pinnace_core::plan::{Plan, PlanKind, Scope, Unit, UnitAction, UnitObject, at_most};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::{Fact, Facts};
-use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 
 use crate::availability::Unavailable;
@@ -44,6 +45,8 @@ pub struct PlanState {
     pub manner: PlanOptions,
     /// The operator's reason for the change; may be empty.
     pub why: String,
+    /// The name that the operator typed for the cluster.
+    pub(crate) named: Option<String>,
     /// The index of the chosen unit or finding; the findings follow the units.
     pub at: usize,
     /// The indices of the units that the operator folded or unfolded, contrary to the default.
@@ -52,19 +55,6 @@ pub struct PlanState {
     pub second: BTreeSet<FactQuery>,
     /// The plans of the same action for other groups.
     pub others: OtherGroups,
-}
-
-/// The result of comparing a plan with the live swarm.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Freshness {
-    /// A plan that is not complete yet.
-    Incomplete,
-    /// A complete plan that is up to date.
-    UpToDate,
-    /// A plan that may be stale; the facts for the comparison are being loaded.
-    Checking,
-    /// A stale plan, and what changed, in one clause.
-    Stale(String),
 }
 
 /// The state of an acknowledgement by the operator.
@@ -113,6 +103,7 @@ impl PlanState {
             stepping: PauseMode::Off,
             manner,
             why: String::new(),
+            named: None,
             at: 0,
             folded: BTreeSet::new(),
             second: BTreeSet::new(),
@@ -120,6 +111,22 @@ impl PlanState {
         };
         state.completed();
         state
+    }
+
+    /// Returns the request to apply the plan.
+    pub(crate) fn request(&self) -> Request<'_> {
+        Request::Apply { draft: &self.shown, freshness: &self.fresh }
+    }
+
+    /// Returns what the operator has agreed to. That includes leaving blocked units out, which the last question names.
+    pub(crate) fn consent(&self) -> Consent {
+        Consent {
+            warnings: self.warnings == AcknowledgementState::Given,
+            unverified: self.unchecked == AcknowledgementState::Given,
+            partial: true,
+            cluster: self.named.clone(),
+            reason: self.why.clone(),
+        }
     }
 
     /// Notes since when the plan waits for answers.
@@ -136,18 +143,7 @@ impl PlanState {
             return self.completed();
         }
         self.second.clone_from(&draft.wants);
-        self.fresh = match moved(&self.shown.plan, &draft.plan, &one.world) {
-            None => self.unverified_since(&draft).map_or(Freshness::UpToDate, Freshness::Stale),
-            Some(moved) if draft.wants.is_empty() => Freshness::Stale(moved),
-            Some(_) => Freshness::Checking,
-        };
-    }
-
-    /// Returns why a registry does not verify an image that it did when the plan was made. The plan would do the same, but
-    /// needs another consent.
-    fn unverified_since(&self, draft: &PlanDraft) -> Option<String> {
-        let is_new = |unit: &&Unit| !self.shown.plan.unchecked().any(|known| known.service_id == unit.service_id);
-        draft.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean)
+        self.fresh = Freshness::of(&self.shown.plan, &draft, &one.world);
     }
 
     /// Plans again with another option or goal. Warnings have to be

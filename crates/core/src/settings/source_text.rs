@@ -6,7 +6,10 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-use pinnace_core::contract::ContractError;
+use crate::contract::ContractError;
+
+/// The most warnings that are listed: a file that is no configuration at all has one for each line.
+pub const WARNINGS: usize = 100;
 
 /// The text of one file, with the name used in warnings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,12 +28,7 @@ impl<'t> SourceText<'t> {
     }
 
     /// Makes a warning about a span of this text.
-    pub(super) fn warning(
-        &self,
-        span: &Range<usize>,
-        message: impl Into<String>,
-        hint: Option<String>,
-    ) -> ConfigWarning {
+    pub fn warning(&self, span: &Range<usize>, message: impl Into<String>, hint: Option<String>) -> ConfigWarning {
         self.place(span.start).warning(message, hint)
     }
 
@@ -40,12 +38,12 @@ impl<'t> SourceText<'t> {
     }
 
     /// Returns the byte offsets at which the lines start, for [`place_with`](Self::place_with).
-    pub(super) fn line_starts(&self) -> Vec<usize> {
+    pub fn line_starts(&self) -> Vec<usize> {
         [0].into_iter().chain(self.text.match_indices('\n').map(|(at, _)| at + 1)).collect()
     }
 
     /// Returns the line and column of a byte offset. A file with many positions has its line starts found only once.
-    pub(super) fn place_with(&self, line_starts: &[usize], at: usize) -> ConfigPosition {
+    pub fn place_with(&self, line_starts: &[usize], at: usize) -> ConfigPosition {
         let line = line_starts.partition_point(|start| *start <= at).max(1);
         let start = line_starts.get(line - 1).copied().unwrap_or_default();
         ConfigPosition {
@@ -56,9 +54,9 @@ impl<'t> SourceText<'t> {
     }
 
     /// Parses the text as TOML. Parts that cannot be parsed become warnings; the rest is kept.
-    pub(super) fn parse(&self, warnings: &mut Vec<ConfigWarning>) -> DeTable<'t> {
+    pub fn parse(&self, warnings: &mut Vec<ConfigWarning>) -> DeTable<'t> {
         let (table, errors) = DeTable::parse_recoverable(self.text);
-        warnings.extend(errors.iter().take(super::WARNINGS).map(|error| {
+        warnings.extend(errors.iter().take(WARNINGS).map(|error| {
             let span = error.span().unwrap_or(0..0);
             self.warning(&span, error.message(), None)
         }));
@@ -68,16 +66,20 @@ impl<'t> SourceText<'t> {
 
 /// A key and its value, with their byte ranges in the text.
 #[derive(Debug)]
-pub(super) struct TomlEntry<'a, 't> {
+pub struct TomlEntry<'a, 't> {
+    /// The key.
     pub key: &'a str,
+    /// The range of the key.
     pub key_span: Range<usize>,
+    /// The value.
     pub value: &'a DeValue<'t>,
+    /// The range of the value.
     pub span: Range<usize>,
 }
 
 impl TomlEntry<'_, '_> {
     /// Names the value's type for a message.
-    pub(super) fn kind(&self) -> &'static str {
+    fn kind(&self) -> &'static str {
         match self.value {
             DeValue::String(_) => "a string",
             DeValue::Integer(_) => "a whole number",
@@ -90,14 +92,14 @@ impl TomlEntry<'_, '_> {
     }
 
     /// Makes a warning about a value of the wrong type.
-    pub(super) fn mistyped(&self, text: &SourceText<'_>, wanted: &str) -> ConfigWarning {
+    pub fn mistyped(&self, text: &SourceText<'_>, wanted: &str) -> ConfigWarning {
         let message = format!("`{}` should be {wanted}, not {}", self.key, self.kind());
         text.warning(&self.span, message, None)
     }
 }
 
 /// Lists a table's entries in the order of the file, which `toml` does not keep.
-pub(super) fn in_order<'a, 't>(table: &'a DeTable<'t>) -> Vec<TomlEntry<'a, 't>> {
+pub fn in_order<'a, 't>(table: &'a DeTable<'t>) -> Vec<TomlEntry<'a, 't>> {
     let mut entries: Vec<_> = table
         .iter()
         .map(|(key, value): (&Spanned<DeString<'t>>, &Spanned<DeValue<'t>>)| TomlEntry {
@@ -113,15 +115,17 @@ pub(super) fn in_order<'a, 't>(table: &'a DeTable<'t>) -> Vec<TomlEntry<'a, 't>>
 
 /// A position in a file, kept after its text is gone.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ConfigPosition {
+pub struct ConfigPosition {
+    /// The file, as the caller named it.
     pub file: String,
+    /// The line, from 1.
     pub line: usize,
     column: usize,
 }
 
 impl ConfigPosition {
     /// Makes a warning about this position.
-    pub(super) fn warning(&self, message: impl Into<String>, hint: Option<String>) -> ConfigWarning {
+    pub fn warning(&self, message: impl Into<String>, hint: Option<String>) -> ConfigWarning {
         ConfigWarning {
             file: self.file.clone(),
             line: self.line,
@@ -153,8 +157,8 @@ impl ConfigWarning {
         format!("{}:{}:{}", self.file, self.line, self.column)
     }
 
-    /// Converts a mistake in a contract; contracts are parsed in the core crate.
-    pub(super) fn of(text: &SourceText<'_>, mistake: ContractError) -> Self {
+    /// Converts a mistake in a contract.
+    pub fn of(text: &SourceText<'_>, mistake: ContractError) -> Self {
         let ContractError { line, column, message, hint } = mistake;
         let hint = (!hint.is_empty()).then_some(hint);
         Self { file: text.file.to_owned(), line, column, message, hint }

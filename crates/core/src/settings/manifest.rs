@@ -2,10 +2,10 @@
 
 use toml::de::DeValue;
 
+use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use super::{string, unknown_key};
-use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use pinnace_core::image::ImageRef;
-use pinnace_core::registry::REPOSITORY_HOST;
+use crate::image::ImageRef;
+use crate::registry::REPOSITORY_HOST;
 
 const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 
@@ -102,7 +102,7 @@ fn odd(url: &str) -> Option<(&'static str, Option<String>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{AvailableNames, Settings};
+    use crate::settings::{AvailableNames, Settings};
 
     fn parse(text: &str) -> (VersionManifestSettings, Vec<String>) {
         let (settings, warnings) = Settings::parse(SourceText { file: "c", text }, &AvailableNames::default());

@@ -2,20 +2,30 @@
 
 use toml::de::DeValue;
 
+use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use super::{one_of, string, tables, unknown_key};
-use crate::config::StyleRole;
-use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use pinnace_core::contract::Glob;
+use crate::contract::Glob;
 
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
-/// The colours, by the names of the theme's tints.
-const COLORS: [(&str, StyleRole); 6] = [
-    ("red", StyleRole::TintRed),
-    ("amber", StyleRole::TintAmber),
-    ("green", StyleRole::TintGreen),
-    ("cyan", StyleRole::TintCyan),
-    ("blue", StyleRole::TintBlue),
-    ("violet", StyleRole::TintViolet),
+/// The colour of an accent: one of the tints that every theme has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the names of colours")]
+pub enum AccentColor {
+    Red,
+    Amber,
+    Green,
+    Cyan,
+    Blue,
+    Violet,
+}
+
+const COLORS: [(&str, AccentColor); 6] = [
+    ("red", AccentColor::Red),
+    ("amber", AccentColor::Amber),
+    ("green", AccentColor::Green),
+    ("cyan", AccentColor::Cyan),
+    ("blue", AccentColor::Blue),
+    ("violet", AccentColor::Violet),
 ];
 
 /// The appearance of some clusters in the header.
@@ -24,14 +34,14 @@ pub struct ClusterAccent {
     /// The pattern for the names of the clusters.
     cluster: Glob,
     /// The colour of the badge.
-    pub(crate) color: StyleRole,
+    pub color: AccentColor,
     /// The word before the name; empty for none.
-    pub(crate) word: String,
+    pub word: String,
 }
 
 impl ClusterAccent {
     /// Returns whether the accent is for a cluster with one of these names.
-    pub(crate) fn is_for(&self, names: [&str; 2]) -> bool {
+    pub fn is_for(&self, names: [&str; 2]) -> bool {
         names.iter().any(|name| self.cluster.matches(name))
     }
 }
@@ -54,7 +64,7 @@ fn accent(
     let DeValue::Table(table) = entry.value else {
         return Err(entry.mistyped(text, "a table"));
     };
-    let (mut cluster, mut color, mut word) = (None, StyleRole::TintRed, String::new());
+    let (mut cluster, mut color, mut word) = (None, AccentColor::Red, String::new());
     for part in in_order(table) {
         match part.key {
             "cluster" => {
@@ -63,7 +73,7 @@ fn accent(
             }
             "color" => {
                 let name = one_of(text, &part, &COLORS.map(|(name, _)| name))?;
-                color = COLORS.iter().find(|(known, _)| *known == name).map_or(color, |(_, role)| *role);
+                color = COLORS.iter().find(|(known, _)| *known == name).map_or(color, |(_, color)| *color);
             }
             "word" => word = string(text, &part)?,
             _ => warnings.push(unknown_key(text, &part, &KEYS)),

@@ -3,16 +3,41 @@
 
 use toml::de::DeValue;
 
-use super::{Mistakes, Settings, boolean, string, tables, unknown_key};
-use crate::config::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
-use pinnace_core::check::first_names;
-use pinnace_core::contract::Glob;
-use pinnace_core::fuzzy::nearest;
+use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
+use super::{ClusterSettings, Mistakes, Settings, boolean, string, tables, unknown_key};
+use crate::check::first_names;
+use crate::contract::Glob;
+use crate::fuzzy::nearest;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 
 /// The keys that forbid changes.
 const OPTIONS: [&str; 2] = ["read_only", "protected"];
+
+/// The protection of a cluster against changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum WriteProtection {
+    /// Changes are allowed.
+    None,
+    /// Changes are allowed after an additional confirmation.
+    Protected,
+    /// Changes are not allowed.
+    ReadOnly,
+}
+
+impl WriteProtection {
+    /// Returns the strictest protection of a cluster, by its tables in the configuration and the guards for its names.
+    pub fn of(settings: &Settings, tables: &[&ClusterSettings], names: &[String]) -> Self {
+        let guards = || settings.guards.iter().filter(|guard| names.iter().any(|name| guard.is_for(name)));
+        if tables.iter().any(|table| table.read_only) || guards().any(|guard| guard.read_only) {
+            Self::ReadOnly
+        } else if tables.iter().any(|table| table.protected) || guards().any(|guard| guard.protected) {
+            Self::Protected
+        } else {
+            Self::None
+        }
+    }
+}
 
 /// The protection of the clusters whose names match a pattern.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,12 +54,20 @@ pub struct ClusterGuard {
 
 impl ClusterGuard {
     /// Returns whether the guard is for a cluster with this name.
-    pub(crate) fn is_for(&self, name: &str) -> bool {
+    pub(super) fn is_for(&self, name: &str) -> bool {
         self.cluster.matches(name)
     }
 }
 
 impl Settings {
+    /// Returns the protection of a swarm by the clusters that name its id. It holds under any address, also while they do not
+    /// answer.
+    pub fn protection_of_swarm(&self, swarm: &str) -> WriteProtection {
+        let tables: Vec<_> = self.clusters.iter().filter(|table| table.swarm.as_deref() == Some(swarm)).collect();
+        let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
+        WriteProtection::of(self, &tables, &names)
+    }
+
     /// Returns a warning for each guard that matches none of these names of clusters.
     pub fn unmatched_guards(&self, names: &[String]) -> Vec<ConfigWarning> {
         let warning = |guard: &ClusterGuard| {

@@ -1,20 +1,28 @@
-//! The settings of the user's `config.toml`: a few options and the clusters.
+//! The settings of the user's `config.toml`, and the defaults that verbs and the console share.
+//!
+//! Nothing here reads a file or refuses one: text that cannot be understood becomes a [`ConfigWarning`], and the rest is used. If a
+//! guard may be lost that way, the settings are read-only.
 
-mod cluster_accents;
-mod cluster_guards;
-mod declared_base_images;
-mod manifest_settings;
+mod accents;
+mod guards;
+mod manifest;
+pub mod source_text;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use toml::de::DeValue;
 
-pub use self::cluster_accents::ClusterAccent;
-pub use self::cluster_guards::ClusterGuard;
-pub use self::manifest_settings::{VersionManifestSettings, VersionManifestSource};
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use super::{WARNINGS, keymap, theme};
-use pinnace_core::fuzzy::did_you_mean;
+pub use self::accents::{AccentColor, ClusterAccent};
+pub use self::guards::{ClusterGuard, WriteProtection};
+pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
+pub use self::source_text::{ConfigWarning, SourceText};
+use self::source_text::{TomlEntry, WARNINGS, in_order};
+use crate::change::{ExecutionPolicy, OnFailure};
+use crate::fuzzy::did_you_mean;
+use crate::image::ImageRef;
+use crate::sanitize::quoted;
+use crate::swarm::{GroupKey, GroupKind};
 
 /// The default of [`Settings::settle_seconds`].
 const SETTLE_SECONDS: u32 = 10;
@@ -25,7 +33,8 @@ const STUCK_SECONDS: u32 = 120;
 /// The largest value of either that is accepted; a larger one is taken for a mistake.
 const LONGEST_SECONDS: u32 = 3600;
 
-pub(super) const KEYS: [&str; 15] = [
+/// The keys at the top level of the file.
+pub const KEYS: [&str; 15] = [
     "theme",
     "keymap",
     "ascii",
@@ -151,8 +160,9 @@ struct Mistakes {
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            theme: theme::DEFAULT.to_owned(),
-            keymap: keymap::ROOT.to_owned(),
+            // It fits every terminal, as it brings no colours of its own.
+            theme: "ansi16".to_owned(),
+            keymap: "default".to_owned(),
             ascii: false,
             read_only: false,
             locked_by: None,
@@ -183,7 +193,7 @@ impl Settings {
         let (mut settings, mut mistakes) = (Self::default(), Mistakes::default());
         for entry in in_order(&table) {
             if !["read_only", "cluster", "guard"].contains(&entry.key) && mistakes.locking.len() < WARNINGS {
-                mistakes.locking.extend(cluster_guards::stray(&text, &entry));
+                mistakes.locking.extend(guards::stray(&text, &entry));
             }
             // Finding the line of each of thousands of unknown keys would take seconds.
             if KEYS.contains(&entry.key) || mistakes.other.len() < WARNINGS {
@@ -201,6 +211,16 @@ impl Settings {
         other.retain(|one| !warnings.iter().any(|known| (known.line, known.column) == (one.line, one.column)));
         warnings.append(&mut other);
         (settings, warnings)
+    }
+
+    /// Returns how long a service must stay well before its unit counts as done.
+    pub fn settle(&self) -> Duration {
+        Duration::from_secs(self.settle_seconds.into())
+    }
+
+    /// Returns how long a unit or a task may wait before it counts as stuck.
+    pub fn stuck(&self) -> Duration {
+        Duration::from_secs(self.stuck_seconds.into())
     }
 
     /// Forbids all changes because of a mistake that leaves the guards in doubt.
@@ -237,10 +257,10 @@ impl Settings {
             }
             "title" => self.title = boolean(text, entry)?,
             "mouse" => self.mouse = boolean(text, entry)?,
-            "accent" => self.accents = cluster_accents::read(text, entry, &mut mistakes.other),
-            "bases" => self.bases = declared_base_images::read(text, entry, &mut mistakes.other),
-            "manifest" => self.manifest = manifest_settings::read(text, entry, &mut mistakes.other).unwrap_or_default(),
-            "guard" => self.guards = cluster_guards::read(text, entry, mistakes),
+            "accent" => self.accents = accents::read(text, entry, &mut mistakes.other),
+            "bases" => self.bases = bases(text, entry, &mut mistakes.other),
+            "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other).unwrap_or_default(),
+            "guard" => self.guards = guards::read(text, entry, mistakes),
             "cluster" => self.clusters(text, entry, mistakes),
             _ => return Err(unknown_key(text, entry, &KEYS)),
         }
@@ -260,6 +280,30 @@ impl Settings {
             }
         }
     }
+}
+
+/// Returns how a change of a group is carried out unless the operator says otherwise; `asks` is set if somebody can answer
+/// questions.
+pub fn default_policy(group: &GroupKey, asks: bool) -> ExecutionPolicy {
+    let on_failure = match group.kind {
+        GroupKind::Database => OnFailure::RollBackUnit,
+        GroupKind::Stack | GroupKind::Service => OnFailure::RollBackAll,
+        // What a drain moved does not come back with the availability: only a person can decide.
+        GroupKind::Nodes => OnFailure::Stop,
+    };
+    ExecutionPolicy { on_failure, step: false, asks }
+}
+
+/// Returns the options by which a command line selects a cluster, by its name, and its journal; empty for Docker's default
+/// context and a journal in the swarm.
+pub fn cluster_option(name: &str, has_local_journal: bool) -> String {
+    let journal = if has_local_journal { " --journal disk" } else { "" };
+    let cluster = match name {
+        "default" => String::new(),
+        address if address.contains("://") => format!(" --host {}", quoted(address)),
+        name => format!(" --context {}", quoted(name)),
+    };
+    format!("{cluster}{journal}")
 }
 
 /// Returns the tables of an array; a single table is accepted with a warning.
@@ -314,6 +358,31 @@ fn cluster(
         (None, None) => EndpointSetting::Context(name.clone()),
     };
     Ok(ClusterSettings { name, reach, swarm, read_only, protected })
+}
+
+/// Reads `[bases]`, the base images of images that do not name theirs.
+/// A key is a repository as references write it, a value is the reference of its base image.
+fn bases(
+    text: &SourceText<'_>,
+    entry: &TomlEntry<'_, '_>,
+    warnings: &mut Vec<ConfigWarning>,
+) -> BTreeMap<String, String> {
+    let mut bases = BTreeMap::new();
+    let DeValue::Table(table) = entry.value else {
+        warnings.push(entry.mistyped(text, "a table"));
+        return bases;
+    };
+    for part in in_order(table) {
+        let base = string(text, &part).and_then(|base| match ImageRef::parse(&base) {
+            Ok(_) => Ok(base),
+            Err(error) => Err(text.warning(&part.span, format!("`{base}`: {error}"), None)),
+        });
+        match base {
+            Ok(base) => drop(bases.insert(part.key.to_owned(), base)),
+            Err(warning) => warnings.push(warning),
+        }
+    }
+    bases
 }
 
 fn unknown_key(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, known: &[&'static str]) -> ConfigWarning {

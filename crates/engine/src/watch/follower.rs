@@ -1,0 +1,119 @@
+//! A watch without a console, for `record --follow` and `events --follow`: it keeps the world up to date, and records what a
+//! console would.
+
+use std::collections::BTreeSet;
+
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+
+use super::{ClusterWatch, News};
+use crate::cluster::Cluster;
+use pinnace_core::history::{TimelineEntry, incident_timeline};
+use pinnace_core::recording::{Recorder, Recording, failed_image_queries, reads_closely};
+use pinnace_core::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::settings::{Settings, WriteProtection};
+use pinnace_core::time::Time;
+use pinnace_core::world::{ConnectionState, World};
+
+/// The number of the timeline's newest entries whose records are read.
+const NEWEST: usize = 60;
+
+/// A cluster that is followed.
+pub struct Follower<'a> {
+    watch: ClusterWatch,
+    news: mpsc::UnboundedReceiver<News>,
+    settings: &'a Settings,
+    protection: WriteProtection,
+    world: World,
+    facts: Facts,
+    recorder: Recorder,
+    began: Time,
+    is_close: bool,
+}
+
+impl<'a> Follower<'a> {
+    /// Begins to follow a cluster, on the current runtime.
+    pub fn start(cluster: Cluster, settings: &'a Settings, protection: WriteProtection) -> Self {
+        let (tell, news) = mpsc::unbounded_channel();
+        Self {
+            began: cluster.docker.clock().now(),
+            watch: ClusterWatch::start(Handle::current(), cluster, async {}, move |news| drop(tell.send(news))),
+            news,
+            settings,
+            protection,
+            world: World::default().with_stuck_time(settings.stuck()),
+            facts: Facts::default(),
+            recorder: Recorder::default(),
+            is_close: true,
+        }
+    }
+
+    /// Takes in what arrived, and records what is due. Returns the world if there is news in it.
+    pub fn catch_up(&mut self) -> Option<&World> {
+        let now = self.watch.cluster.docker.clock().now();
+        let mut has_news = false;
+        while let Ok(news) = self.news.try_recv() {
+            has_news = true;
+            self.take(news, now);
+        }
+        if let Some(hosts) = self.recorder.registries.new_hosts(&self.world) {
+            self.watch.ping(hosts);
+        }
+        // The swarm may have been silent when its guards were looked for.
+        let swarm = self.settings.protection_of_swarm(&self.world.engine.swarm);
+        self.protection = self.protection.max(swarm);
+        for recording in self.recorder.look(&mut self.world, self.protection, now, false) {
+            has_news |= matches!(recording, Recording::Events(_));
+            self.watch.record(recording);
+        }
+        if self.is_close != reads_closely(&self.world, now.since(self.began)) {
+            self.is_close = !self.is_close;
+            self.watch.attend(|attention| attention.at_keys = self.is_close);
+        }
+        let wants = self.queries(now);
+        self.watch.ask(self.facts.ask(&wants, now));
+        has_news.then_some(&self.world)
+    }
+
+    /// Reads the swarm again after the process was stopped: what is known is as old as the stop.
+    pub fn refresh(&mut self) {
+        if self.world.link == ConnectionState::Live {
+            self.world.link = ConnectionState::Connecting;
+        }
+        self.watch.refresh();
+    }
+
+    /// Records that the cluster is not watched any more.
+    pub async fn end(self) {
+        self.watch.end().await;
+    }
+
+    fn take(&mut self, news: News, now: Time) {
+        let registries = &mut self.recorder.registries;
+        match news {
+            News::Observed(all) => {
+                for seen in all {
+                    registries.see(&seen);
+                    self.world.apply(seen, now);
+                }
+            }
+            News::Learned(learned) => registries.learn(&mut self.facts, learned),
+            News::Unanswered { wants, fault } => {
+                tracing::info!("{fault}; hint: {}", fault.hint());
+                for want in wants {
+                    self.facts.fail(want, LookupError::Unreachable(fault.to_string()), now);
+                }
+            }
+            News::Pinged { host, down } => drop(registries.note(&mut self.facts, &host, now, down.as_deref())),
+        }
+    }
+
+    fn queries(&mut self, now: Time) -> BTreeSet<FactQuery> {
+        let mut wants = failed_image_queries(&self.world, &mut self.facts, now);
+        let timeline = incident_timeline(&self.world, None);
+        let unread = timeline.iter().take(NEWEST).filter_map(TimelineEntry::change).filter(|it| it.record.is_none());
+        wants.extend(unread.map(|change| FactQuery::Record(change.slot.change.clone())));
+        wants.extend(self.recorder.queries().iter().cloned());
+        wants
+    }
+}
