@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::update::{follow_up, take_in, update};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::state::State;
-use pinnace_tui::update::{follow_up, take_in, update};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use rustix::time::{ClockId, clock_gettime};
@@ -53,7 +53,7 @@ fn painted(what: &str, state: &mut State, terminal: &mut Terminal<TestBackend>, 
         let since = Instant::now();
         fixture::press(state, keys);
         let update = since.elapsed();
-        let drawn = terminal.draw(|frame| pinnace_tui::view::view(frame, state, &state.config.theme));
+        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme));
         assert!(drawn.is_ok());
         times.push((since.elapsed(), update));
     }
@@ -70,7 +70,7 @@ fn worked() -> f64 {
 
 /// Prints how long a key can wait for news: to take them in, and to work out what follows.
 fn news(state: &mut State) {
-    let world = state.clusters[ClusterId::FIRST].world.clone();
+    let world = state.model.clusters[ClusterId::FIRST].world.clone();
     let ids: Vec<&String> = world.services.keys().collect();
     let failed_again = |id: &&String, turn: usize| -> Vec<Task> {
         let mut tasks = world.tasks(id).to_vec();

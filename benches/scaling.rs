@@ -13,10 +13,10 @@ use pinnace_core::registry::tags::{CandidateInput, candidates};
 use pinnace_core::swarm::{GroupKey, TaskState};
 use pinnace_core::world::Observation;
 use pinnace_core::{check, pins, sample};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::update::{follow_up, take_in};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::state::State;
-use pinnace_tui::update::{follow_up, take_in};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
@@ -57,7 +57,7 @@ fn key_and_frame(state: &mut State) -> Result<(f64, f64), Box<dyn std::error::Er
         fixture::press(state, if down { "j" } else { "k" });
     });
     let frame = median(|| {
-        let drawn = terminal.draw(|frame| pinnace_tui::view::view(frame, state, &state.config.theme));
+        let drawn = terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme));
         assert!(drawn.is_ok());
     });
     Ok((key, frame))
@@ -108,7 +108,7 @@ fn failing(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::
     let id = "s0_x3-id";
     let event = median(|| {
         is_on = !is_on;
-        let mut tasks = state.clusters[ClusterId::FIRST].world.tasks(id).to_vec();
+        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(id).to_vec();
         tasks[0].state = if is_on { TaskState::Running } else { TaskState::Failed };
         let seen = vec![Observation::Tasks { service: id.to_owned(), tasks }];
         take_in(&mut state, ArrivedMsg { at: NOW, msg: Msg::Observed { cluster: ClusterId::FIRST, seen } });
@@ -132,7 +132,7 @@ fn planned(size: usize) -> Result<[(&'static str, f64); 2], Box<dyn std::error::
     let text: String = (0..size).map(pins).collect();
     let goal = Goal::Pins { group: group.clone(), text: text.clone(), set: std::collections::BTreeSet::new() };
     let facts = sample::unanswered(&["r.example/app:1", "r.example/app:2"]);
-    let cluster = state.clusters.get(ClusterId::FIRST).ok_or("no cluster")?;
+    let cluster = state.model.clusters.get(ClusterId::FIRST).ok_or("no cluster")?;
     let checks = median(|| drop(black_box(check::document(&group, &pins::read(&text), &cluster.world, &facts))));
     let planning = median(|| {
         let draft = plan(&goal, &PlanOptions::default(), &cluster.world, &facts, NOW);

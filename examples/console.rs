@@ -8,8 +8,8 @@ use pinnace::console::terminal_input::read_terminal;
 use pinnace_core::finding::Severity;
 use pinnace_engine::clock::now;
 use pinnace_tui::config::ColorDepth;
+use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::Notice;
 
 #[path = "../crates/tui/tests/it/fixture.rs"]
 #[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]

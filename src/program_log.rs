@@ -20,8 +20,8 @@ use pinnace_core::finding::Severity;
 use pinnace_core::sanitize::{clean, cut};
 use pinnace_engine::clock::now;
 use pinnace_engine::private_files::private_file;
+use pinnace_tui::model::Notice;
 use pinnace_tui::msg::Msg;
-use pinnace_tui::state::Notice;
 
 /// The size at which a log file is renamed and a new one begun.
 const LARGEST: u64 = 10_000_000;

@@ -10,7 +10,7 @@ use pinnace_core::admission::Admitted;
 use pinnace_core::change::SentCommand;
 use pinnace_core::problem::Problem;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, execute};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 
 /// A change to run, with the ids under which its events are sent.

@@ -14,7 +14,7 @@ use pinnace_core::settings::WriteProtection;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::watch::{ClusterWatch, News};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 
 /// The longest time that other clusters wait for the one on the screen: reading the lists of dozens would delay the first screen.

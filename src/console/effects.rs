@@ -24,7 +24,7 @@ use pinnace_engine::docker::Docker;
 use pinnace_engine::execute::{ExecuteOptions, change_id};
 use pinnace_engine::logs::{LogRequest, last_lines, read_logs};
 use pinnace_engine::pin_drafts::PinDraftStore;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 
 /// The number of lines that are read of a failed task.

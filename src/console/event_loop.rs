@@ -12,11 +12,12 @@ use tokio::signal::unix::{SignalKind, signal};
 use pinnace_core::finding::Severity;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
-use pinnace_tui::attention::window_title;
+use pinnace_tui::app::State;
+use pinnace_tui::app::attention::window_title;
+use pinnace_tui::app::update::{self, TickRate, pace};
 use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::state::{Notice, State};
-use pinnace_tui::update::{self, TickRate, pace};
 
 use super::frame_scheduler::FrameScheduler;
 pub use super::messages::{MsgQueue, MsgSender};
@@ -74,7 +75,7 @@ pub fn run(
         if frames.is_due(console.is_ready()) {
             // The frame must have the terminal's current size; a message about it may be pending or outdated.
             let size = size()?;
-            if size != state.size {
+            if size != state.model.size {
                 let resize = ArrivedMsg { at: now(), msg: Msg::Resize(size) };
                 if take_in(state, resize, console, &mut carry_out)?.is_break()
                     || follow(state, console, &mut carry_out)?.is_break()
@@ -85,7 +86,7 @@ pub fn run(
             console.draw(state)?;
             frames.drawn();
             console.set_title(window_title(state))?;
-            console.set_mouse(state.mouse.is_on)?;
+            console.set_mouse(state.model.mouse.is_on)?;
         }
         frames.dirty |= update::is_behind(state);
     }
@@ -131,13 +132,13 @@ fn perform(
             Effect::Quit => return Ok(ControlFlow::Break(())),
             Effect::Redraw => console.redraw(),
             Effect::Suspend if has_shell() => console.suspend()?,
-            Effect::Suspend => state.note(Notice {
+            Effect::Suspend => state.model.note(Notice {
                 at: now(),
                 severity: Severity::Warning,
                 text: "not suspended: no shell here could continue it".to_owned(),
                 hint: "start pinnace from a shell".to_owned(),
             }),
-            Effect::Notify(text) => console.notify(state.config.settings.notify, &text)?,
+            Effect::Notify(text) => console.notify(state.model.config.settings.notify, &text)?,
             Effect::Copy(text) => {
                 console.copy(&text)?;
                 carry_out(Effect::Copy(text));

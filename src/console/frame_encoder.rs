@@ -11,7 +11,7 @@ use ratatui::buffer::Cell;
 use ratatui::style::{Color, Modifier};
 
 use pinnace_tui::config::ColorDepth;
-use pinnace_tui::widgets::width::width;
+use pinnace_tui::wrap::width;
 
 /// The most unchanged cells that are written again instead of skipped.
 const GAP: u16 = 3;

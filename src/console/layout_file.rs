@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 use super::messages::{MsgSender, notice};
 use pinnace_core::finding::Severity;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
-use pinnace_tui::remembered::RememberedLayout;
+use pinnace_tui::app::remembered::RememberedLayout;
 use tokio::task::spawn_blocking;
 
 /// The name of the file.

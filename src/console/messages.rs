@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_engine::clock::now;
+use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::state::Notice;
 
 /// The sending end of the loop's queue; it stamps each message with its time.
 #[derive(Clone, Debug)]

@@ -18,12 +18,14 @@ use pinnace_core::finding::Severity;
 use pinnace_core::world::World;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
+use pinnace_tui::app::State;
+use pinnace_tui::app::last_lines::LeftChanges;
+use pinnace_tui::app::update::take_in;
 use pinnace_tui::config::{ColorDepth, Config, ConfigWarning};
-use pinnace_tui::last_lines::LeftChanges;
+use pinnace_tui::model::Notice;
+use pinnace_tui::model::clusters::ClusterState;
+use pinnace_tui::model::tour::Tour;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{ClusterState, Notice, State};
-use pinnace_tui::tour::Tour;
-use pinnace_tui::update::take_in;
 use tokio::task::spawn_blocking;
 
 /// The arguments of the console.
@@ -105,7 +107,7 @@ fn screen_recorder(path: &Path, inbox: &MsgSender) -> io::Result<ScreenRecorder>
 /// Notes what is wrong with the configuration and the clusters.
 fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
     let mut note =
-        |text: String, hint| state.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
+        |text: String, hint| state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
     for warning in &parts.warnings {
         note(format!("{}: {}", warning.place(), warning.message), warning.hint.clone().unwrap_or_default());
     }
@@ -148,12 +150,12 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
         clock::now(),
         parts.offset,
     );
-    state.tour = tour;
+    state.model.tour = tour;
     note_warnings(&mut state, &parts);
     let recorded = parts.record.clone();
     let layout = restore_layout(handle, &mut state, &parts, &inbox);
     let mut effects =
-        EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.active, parts.state, &settings);
+        EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.model.active, parts.state, &settings);
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, screen.answers())?;
     let ended = event_loop::run(&mut state, &messages, &mut screen, |effect: Effect| match (effect, &layout) {
@@ -212,7 +214,7 @@ fn restore_layout(
         Ok(None) => {}
         Err(text) => {
             let hint = "the next change of the layout replaces it".to_owned();
-            state.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
+            state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
         }
     }
     let is_read_only = parts.clusters.first().is_none_or(|one| one.cluster.docker.is_read_only());

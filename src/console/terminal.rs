@@ -18,10 +18,9 @@ use ratatui::layout::Rect;
 use ratatui::{Frame, Terminal, TerminalOptions, Viewport};
 use rustix::process::{Signal, kill_current_process_group};
 
+use pinnace_tui::app::{State, view as ui};
 use pinnace_tui::config::{ColorDepth, NotificationKind};
 use pinnace_tui::layout::TerminalSize;
-use pinnace_tui::state::State;
-use pinnace_tui::view as ui;
 
 use super::frame_backend::FrameBackend;
 use super::frame_writer::{FrameWriter, OURS};
@@ -140,7 +139,7 @@ impl ConsoleTerminal {
 
     /// Draws the state in the size of its layout.
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
-        self.draw_frame(state.size, |frame| ui::view(frame, state, &state.config.theme))
+        self.draw_frame(state.model.size, |frame| ui::view(frame, state, &state.model.config.theme))
     }
 
     /// Draws a frame of this size.

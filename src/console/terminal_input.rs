@@ -9,8 +9,7 @@ use rustix::stdio::stdin;
 use termina::{Event, Parser};
 
 use pinnace_tui::config::Key;
-use pinnace_tui::mouse::MouseInput;
-use pinnace_tui::msg::Msg;
+use pinnace_tui::msg::{MouseInput, Msg};
 
 use super::flow_control::ANSWER;
 use super::messages::MsgSender;

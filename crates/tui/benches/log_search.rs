@@ -5,8 +5,8 @@
 
 use std::time::{Duration, Instant};
 
+use pinnace_tui::app::update::update;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::update::update;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
@@ -37,9 +37,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             let key = if typed == ' ' { "space".parse() } else { typed.to_string().parse() };
             let Ok(key) = key else { continue };
             let since = Instant::now();
-            let at = state.now;
+            let at = state.model.now;
             update(&mut state, ArrivedMsg { at, msg: Msg::Key(key) });
-            terminal.draw(|frame| pinnace_tui::view::view(frame, &state, &state.config.theme))?;
+            terminal.draw(|frame| pinnace_tui::app::view::view(frame, &state, &state.model.config.theme))?;
             all.push(since.elapsed());
             slowest = slowest.max((since.elapsed(), typed));
         }

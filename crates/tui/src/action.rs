@@ -3,7 +3,7 @@
 //! Keymap files, the footer, the palette, the help screen and the README all read it. Only actions of this list
 //! can be bound, and each must be carried out by a screen (its `ACTIONS`) or by `update`.
 
-use crate::config::named_enum::named;
+use crate::named_enum::named;
 
 /// Declares the actions. Each has a variant, a name in keymap files, a short label for footer and palette, and
 /// a sentence for the help.
@@ -186,6 +186,35 @@ impl KeyContext {
             _ => None,
         }
     }
+}
+
+/// Returns whether an action is a command, and neither navigation nor typing.
+pub(crate) fn is_command(action: Action) -> bool {
+    !is_motion(action) && !is_typing(action) && action != Action::Palette
+}
+
+/// Returns whether an action is navigation.
+pub fn is_motion(action: Action) -> bool {
+    matches!(
+        action,
+        Action::Down
+            | Action::Up
+            | Action::PageDown
+            | Action::PageUp
+            | Action::Top
+            | Action::Bottom
+            | Action::Left
+            | Action::Right
+            | Action::NextPane
+            | Action::PreviousPane
+            | Action::Back
+    )
+}
+
+/// Returns whether an action edits a text.
+pub(crate) fn is_typing(action: Action) -> bool {
+    let name = action.name();
+    name.starts_with("cursor-") || name.starts_with("delete-") || action == Action::Newline
 }
 
 #[cfg(test)]

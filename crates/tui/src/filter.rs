@@ -4,25 +4,21 @@
 //! label:k=v`; `cluster:edge` limits the list of all clusters, or shows another cluster. The filter for lists of plain
 //! text: text that a line must contain, or must not contain after a `!`.
 
-mod completion;
+pub(crate) mod completion;
 
 use std::collections::BTreeSet;
 
 use pinnace_core::image_search::{SearchSubject, is_searched};
 use pinnace_core::logs::find;
 use pinnace_core::registry::{FactQuery, Facts};
-use pinnace_core::swarm::HealthState;
-use pinnace_core::swarm::Service;
-use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::swarm::{GroupKey, HealthState, Service, member_of};
 use pinnace_core::world::World;
 
-use crate::screens::fleet::rows::{Badge, badges};
-
-pub use completion::FilterHelp;
+use crate::model::badges::{Badge, badges};
 
 /// The field of a service that a term searches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum FilterQualifier {
+pub(crate) enum FilterQualifier {
     Any,
     State,
     Image,
@@ -52,7 +48,7 @@ pub struct FleetFilter {
 }
 
 /// The field names, as typed before a colon.
-const FIELDS: [(&str, FilterQualifier); 9] = [
+pub(crate) const FIELDS: [(&str, FilterQualifier); 9] = [
     ("state", FilterQualifier::State),
     ("image", FilterQualifier::Image),
     ("node", FilterQualifier::Node),
@@ -264,22 +260,22 @@ impl TextFilter {
     }
 }
 
-fn has(text: &str, wanted: &str) -> bool {
+pub(crate) fn has(text: &str, wanted: &str) -> bool {
     wanted.is_empty() || find(text, wanted, 0).is_some()
 }
 
 /// Returns whether the typed text is a prefix of the state's word, or of `trouble` for a state that needs
 /// attention.
-fn state_is(state: HealthState, wanted: &str) -> bool {
+pub(crate) fn state_is(state: HealthState, wanted: &str) -> bool {
     state.label().starts_with(wanted) || (state.is_trouble() && "trouble".starts_with(wanted))
 }
 
 /// Returns whether the typed text is a prefix of the badge's label, with a `-` for each blank: `tag-moved`.
-fn badge_is(badge: Badge, wanted: &str) -> bool {
+pub(crate) fn badge_is(badge: Badge, wanted: &str) -> bool {
     badge.label().replace(' ', "-").starts_with(wanted)
 }
 
-fn label_is(service: &Service, wanted: &str) -> bool {
+pub(crate) fn label_is(service: &Service, wanted: &str) -> bool {
     service.labels.iter().any(|(key, value)| match wanted.split_once('=') {
         Some((k, v)) => key.to_lowercase() == k && value.to_lowercase() == v,
         None => key.to_lowercase() == wanted,
@@ -288,10 +284,11 @@ fn label_is(service: &Service, wanted: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use pinnace_core::sample;
     use pinnace_core::swarm::{Availability, Node, TaskState};
     use pinnace_core::world::Observation;
+
+    use super::*;
 
     #[test]
     fn lines_of_text() {

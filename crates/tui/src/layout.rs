@@ -12,6 +12,8 @@
 //!  footer
 //! ```
 
+use ratatui::layout::Rect;
+
 /// The size of the terminal, in cells.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TerminalSize {
@@ -70,23 +72,38 @@ impl ScreenArea {
         self.width -= columns;
         left
     }
+
+    /// Returns the line of the area that lies at this cell.
+    pub(crate) fn line_at(self, column: u16, row: u16) -> Option<usize> {
+        let is_inside =
+            (self.x..self.x + self.width).contains(&column) && (self.y..self.y + self.height).contains(&row);
+        is_inside.then(|| usize::from(row - self.y))
+    }
 }
 
 /// The smallest size that is drawn on; a smaller terminal shows a message instead.
 pub(crate) const LEAST: TerminalSize = TerminalSize { width: 60, height: 16 };
+
 /// The least width at which clusters and nodes have a separate pane.
 const WIDE: u16 = 100;
+
 /// The least width at which the details of the selected row stand beside the list.
 const BESIDE: u16 = 110;
+
 /// The least width at which clusters and nodes have a separate pane although the details stand beside the list.
 const WIDE_BESIDE: u16 = 140;
+
 /// The width that the list keeps beside the details: with less, it loses the words of the states.
 const LIST: u16 = 74;
+
 /// The least height at which the selected row has a panel of details.
 const TALL: u16 = 30;
+
 /// The number of rows of the demo tour; `ROOMY` is the least height at which they are shown.
 const TOUR: u16 = 3;
+
 const ROOMY: u16 = 18;
+
 /// The width of the left pane, in columns.
 const LEFT: u16 = 24;
 
@@ -298,6 +315,26 @@ pub(crate) fn scrolled(top: usize, cursor: (usize, usize), page: usize, total: u
     let (line, lines) = cursor;
     let lowest = (line + lines).saturating_sub(page);
     top.clamp(lowest.min(line), line).min(total.saturating_sub(page))
+}
+
+/// Converts an area of the layout into the drawing library's type.
+pub(crate) fn rect(area: ScreenArea) -> Rect {
+    Rect::new(area.x, area.y, area.width, area.height)
+}
+
+impl From<Rect> for ScreenArea {
+    fn from(area: Rect) -> Self {
+        Self { x: area.x, y: area.y, width: area.width, height: area.height }
+    }
+}
+
+/// Returns the index of the item that covers a line, given the number of lines of each.
+pub(crate) fn at_line(items: impl Iterator<Item = usize>, line: usize) -> Option<usize> {
+    let mut end = 0;
+    items.enumerate().find_map(|(at, lines)| {
+        end += lines;
+        (line < end).then_some(at)
+    })
 }
 
 #[cfg(test)]

@@ -1,25 +1,24 @@
 //! Messages to the console and effects it requests; both are plain data.
 
-use crate::clusters::ClusterId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::config::Key;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::image::Digest;
 use pinnace_core::logs::{LogEntry, LogNews};
 use pinnace_core::recording::Recording;
 use pinnace_core::redacted::Redacted;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::{FactUpdate, ImageFilesState, ImageInfo};
+use pinnace_core::registry::{FactQuery, FactUpdate, ImageFilesState, ImageInfo};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
+use termina::event::{MouseButton, MouseEvent, MouseEventKind};
 
+use crate::config::Key;
 use crate::layout::TerminalSize;
-use crate::mouse::MouseInput;
-use crate::state::Notice;
+use crate::model::Notice;
+use crate::model::clusters::ClusterId;
 
 /// A message with the time of its arrival.
 #[derive(Clone, Debug, PartialEq)]
@@ -50,7 +49,7 @@ pub enum Msg {
     Terminate,
     /// Observations of a cluster.
     Observed {
-        /// The cluster's place in [`crate::state::State::clusters`].
+        /// The cluster's place in [`crate::model::Model::clusters`].
         cluster: ClusterId,
         /// The observations, in order.
         seen: Vec<Observation>,
@@ -282,4 +281,30 @@ pub enum Effect {
     Redraw,
     /// Ends the console.
     Quit,
+}
+
+/// A use of the mouse, in cells of the screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MouseInput {
+    /// A click with the left button.
+    Click {
+        /// The column, from 0.
+        column: u16,
+        /// The row, from 0.
+        row: u16,
+    },
+    /// A turn of the wheel; true for down.
+    Wheel(bool),
+}
+
+impl MouseInput {
+    /// Converts an event of the terminal; `None` for what has no use here.
+    pub fn from_event(event: MouseEvent) -> Option<Self> {
+        match event.kind {
+            MouseEventKind::Down(MouseButton::Left) => Some(Self::Click { column: event.column, row: event.row }),
+            MouseEventKind::ScrollDown => Some(Self::Wheel(true)),
+            MouseEventKind::ScrollUp => Some(Self::Wheel(false)),
+            _ => None,
+        }
+    }
 }

@@ -1,21 +1,20 @@
 //! The console without a terminal: keys go in, messages and effects run in the same loop, frames come out as text.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_core::settings::WriteProtection;
+use pinnace_tui::action::{Action, KeyContext};
+use pinnace_tui::app::update::update;
+use pinnace_tui::app::{Dialog, State, reading_time};
+use pinnace_tui::config::{Config, ConfigTexts, Key, SourceText, load};
+use pinnace_tui::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
+use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::{ClusterId, ClusterState};
+use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 
 use pinnace::console::event_loop::{MsgQueue, MsgSender};
 use pinnace::console::{ConsoleCluster, EffectRunner};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::Clock;
-use pinnace_tui::action::{Action, KeyContext};
-use pinnace_tui::config::{Config, ConfigTexts, Key, SourceText, load};
-use pinnace_tui::dialogs::palette::state::{Palette, PaletteEntry, PaletteTarget};
-use pinnace_tui::layout::TerminalSize;
-use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::reading_time;
-use pinnace_tui::state::{ClusterState, WriteProtection};
-use pinnace_tui::state::{Dialog, State};
-use pinnace_tui::update::update;
 use tokio::runtime::Handle;
 
 use super::*;
@@ -65,7 +64,8 @@ impl Desk {
             is_open: true,
         });
         let folder = Some(given[0].1.state.clone());
-        let effects = EffectRunner::start(Handle::current(), inbox, parts.collect(), state.active, folder, &settings);
+        let effects =
+            EffectRunner::start(Handle::current(), inbox, parts.collect(), state.model.active, folder, &settings);
         Self { state, effects, messages, clock, quit: false }
     }
 
@@ -141,19 +141,19 @@ impl Desk {
 
     /// Returns true if the registry has answered about an image.
     pub(super) fn knows(&self, image: &str) -> bool {
-        self.state.clusters[ClusterId::FIRST].facts.image(image).answered()
+        self.state.model.clusters[ClusterId::FIRST].facts.image(image).answered()
     }
 
     /// Returns the size of everything that the console keeps, as text, in bytes; without the events, of which a fixed number
     /// is kept.
     pub(super) fn size(&self) -> usize {
-        let events = self.state.clusters[ClusterId::FIRST].world.events();
+        let events = self.state.model.clusters[ClusterId::FIRST].world.events();
         format!("{:?}", self.state).len() - format!("{events:?}").len()
     }
 
     /// Returns what the console shows of each service: name, image, state, running and wanted tasks.
     pub(super) fn services(&self) -> Vec<(String, String, String, u64, u64)> {
-        let world = &self.state.clusters[ClusterId::FIRST].world;
+        let world = &self.state.model.clusters[ClusterId::FIRST].world;
         let row = |(id, service): (&String, &pinnace_core::swarm::Service)| {
             let (running, desired) =
                 world.health(id).map(|health| (health.running, health.desired)).unwrap_or_default();
@@ -175,8 +175,8 @@ impl Desk {
 
     /// Returns the cells of the screen.
     pub(super) fn buffer(&self) -> ratatui::buffer::Buffer {
-        let size = (self.state.size.width, self.state.size.height);
-        drawing::draw_at(&self.state, size, &self.state.config.theme)
+        let size = (self.state.model.size.width, self.state.model.size.height);
+        drawing::draw_at(&self.state, size, &self.state.model.config.theme)
     }
 
     /// Lets time pass; `look` is called after each batch of messages, and every half second.
@@ -232,7 +232,7 @@ impl Desk {
     async fn settled(&mut self, database: &str) {
         let group = GroupKey::parse(&format!("database/{database}")).unwrap();
         let is_over = |state: &State| {
-            let newest = state.clusters[ClusterId::FIRST].world.history(&group).newest();
+            let newest = state.model.clusters[ClusterId::FIRST].world.history(&group).newest();
             newest.is_some_and(|entry| entry.slot.labels.state.is_terminal())
         };
         for _ in 0..200 {

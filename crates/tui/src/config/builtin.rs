@@ -1,8 +1,6 @@
 //! The compiled-in keymaps and themes; their files also serve as documentation.
 
-use super::inheritance::FileCatalog;
 use super::source_text::SourceText;
-use super::{keymap, theme};
 
 /// Embeds files, given by their paths from the repository's root. The crate has links to their folders, because a package
 /// contains only what is below its manifest.
@@ -27,11 +25,3 @@ pub(crate) const THEMES: &[SourceText<'static>] = texts![
     "themes/colorblind.toml",
     "themes/ansi16.toml"
 ];
-
-pub(super) fn keymaps<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    keymap::shelf(KEYMAPS, user)
-}
-
-pub(super) fn themes<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    theme::shelf(THEMES, user)
-}

@@ -72,7 +72,7 @@ impl Keymap {
     /// Loads the named keymap: a user's file over the files it inherits from, or a compiled-in one.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
-        let shelf = builtin::keymaps(user);
+        let shelf = shelf(user);
         let reached = KeyContext::ALL.iter().map(|context| (*context, OnceLock::new())).collect();
         let mut map = Self { name: name.to_owned(), rows: Vec::new(), reached };
         let layers = shelf.layers(name, &mut warnings);
@@ -89,7 +89,7 @@ impl Keymap {
 
     /// Lists the names of all keymaps, compiled-in ones first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
-        builtin::keymaps(user).names()
+        shelf(user).names()
     }
 
     /// Returns the name it was loaded by.
@@ -290,8 +290,8 @@ fn row(
 const ROOT: &str = "default";
 
 /// Combines the compiled-in keymaps with the user's.
-pub(super) fn shelf<'t>(builtin: &'static [SourceText<'static>], user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    FileCatalog { word: "keymap", root: ROOT, builtin, user }
+fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
+    FileCatalog { word: "keymap", root: ROOT, builtin: builtin::KEYMAPS, user }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ mod inheritance;
 mod key;
 mod key_table;
 mod keymap;
-pub(crate) mod named_enum;
+
 mod theme;
 
 pub use crate::action::{Action, KeyContext};

@@ -29,14 +29,14 @@ impl Theme {
     /// Loads the named theme: a user's file over the files it inherits from, or a compiled-in one.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
-        let layers = builtin::themes(user).layers(name, &mut warnings);
+        let layers = shelf(user).layers(name, &mut warnings);
         let styles = read::styles(&layers, &mut warnings);
         (Self { name: name.to_owned(), styles }, warnings)
     }
 
     /// Lists the names of all themes, compiled-in ones first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
-        builtin::themes(user).names()
+        shelf(user).names()
     }
 
     /// Returns the name it was loaded by.
@@ -59,8 +59,8 @@ impl Theme {
 }
 
 /// Combines the compiled-in themes with the user's.
-pub(super) fn shelf<'t>(builtin: &'static [SourceText<'static>], user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    FileCatalog { word: "theme", root: ROOT, builtin, user }
+fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
+    FileCatalog { word: "theme", root: ROOT, builtin: builtin::THEMES, user }
 }
 
 #[cfg(test)]

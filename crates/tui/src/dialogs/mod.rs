@@ -1,10 +1,10 @@
-//! Dialogs: windows over a screen that receive all keys.
+//! Dialogs: windows over a screen that receive all keys. Each sees the model and its own state.
 
-pub mod image_picker;
-pub mod line_input;
+pub(crate) mod footer_input;
+pub(crate) mod help;
+pub(crate) mod image_picker;
 pub mod login;
+pub(crate) mod node_actions;
 pub mod palette;
-pub mod picker;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+pub(crate) mod picker;
+pub(crate) mod texts;

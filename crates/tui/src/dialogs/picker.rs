@@ -1,13 +1,16 @@
-//! Lists that are filtered by typing: themes and actions on a node. Also the lines of the help.
+//! Lists that are filtered by typing: themes, and actions on a node.
 
-use crate::action::{Action, KeyContext};
 use pinnace_core::fuzzy::Fuzzy;
 use pinnace_core::plan::NodeAction;
+use ratatui::Frame;
+use ratatui::layout::Rect;
 
-use crate::availability::available_under;
-use crate::dialogs::line_input::LineInput;
-use crate::state::State;
-use crate::wrap::{width, wrapped};
+use crate::config::{StyleRole, Theme};
+use crate::model::Model;
+use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::line_input::{LineInput, typed};
+use crate::widgets::popup::{PICKS, window};
+use crate::wrap::width;
 
 /// A list to pick from, filtered by typed text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,8 +64,8 @@ impl PickerState {
 }
 
 /// Lists the themes, with the one in use selected.
-pub fn themes(state: &State) -> PickerState {
-    let items = state.config.themes.iter().map(|theme| PickerItem {
+pub fn themes(model: &Model) -> PickerState {
+    let items = model.config.themes.iter().map(|theme| PickerItem {
         pick: PickerChoice::Theme(theme.name().to_owned()),
         name: theme.name().to_owned(),
         keys: String::new(),
@@ -70,104 +73,8 @@ pub fn themes(state: &State) -> PickerState {
         why_not: None,
     });
     let items: Vec<_> = items.collect();
-    let at = items.iter().position(|item| item.name == state.config.theme.name()).unwrap_or(0);
+    let at = items.iter().position(|item| item.name == model.config.theme.name()).unwrap_or(0);
     PickerState { line: LineInput::default(), at, items }
-}
-
-/// Returns whether an action is a command, and neither navigation nor typing.
-pub(crate) fn is_command(action: Action) -> bool {
-    !is_motion(action) && !is_typing(action) && action != Action::Palette
-}
-
-/// Returns whether an action is navigation.
-pub fn is_motion(action: Action) -> bool {
-    matches!(
-        action,
-        Action::Down
-            | Action::Up
-            | Action::PageDown
-            | Action::PageUp
-            | Action::Top
-            | Action::Bottom
-            | Action::Left
-            | Action::Right
-            | Action::NextPane
-            | Action::PreviousPane
-            | Action::Back
-    )
-}
-
-/// Returns whether an action edits a text.
-pub(crate) fn is_typing(action: Action) -> bool {
-    let name = action.name();
-    name.starts_with("cursor-") || name.starts_with("delete-") || action == Action::Newline
-}
-
-/// A line of the help window: a heading, or keys with a sentence.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HelpLine {
-    /// The heading of a part.
-    Title(&'static str),
-    /// Keys and the sentence about their action.
-    Keys(String, String),
-    /// Keys of an action that is not possible now, with the sentence about it and the reason.
-    Dimmed(String, String),
-}
-
-/// The width of the column of keys in the help, in cells.
-pub(crate) const HELP_KEYS: usize = 16;
-
-/// Lists the keys of the current screen: its own first, then the global ones.
-pub(crate) fn help(state: &State) -> Vec<HelpLine> {
-    let context = state.screen_context();
-    let keymap = &state.config.keymap;
-    let bindings = keymap.bindings_for(context);
-    let is_own = |action: Action| bindings.iter().any(|b| b.action == action && b.context != KeyContext::Global);
-    let all = keymap.actions_for(context);
-    let line = |(action, keys): &(Action, Vec<&crate::config::KeySequence>)| {
-        let mut names = fitting(keys.iter().map(ToString::to_string));
-        let why_not = available_under(state, *action).err();
-        let room = usize::from(state.size.width).saturating_sub(HELP_KEYS + 8).clamp(20, 90);
-        let text = why_not.as_ref().map_or(action.help().to_owned(), |why| format!("{} Now: {why}.", action.help()));
-        let line = if why_not.is_some() { HelpLine::Dimmed } else { HelpLine::Keys };
-        let mut lines = Vec::new();
-        for text in folded(&text, room) {
-            lines.push(line(std::mem::take(&mut names), text));
-        }
-        lines
-    };
-    let mut lines = vec![HelpLine::Title(context.help())];
-    lines.extend(all.iter().filter(|(action, _)| is_own(*action)).flat_map(line));
-    lines.push(HelpLine::Title(KeyContext::Global.help()));
-    lines.extend(all.iter().filter(|(action, _)| !is_own(*action)).flat_map(line));
-    lines
-}
-
-/// Joins the keys that fit into their column of the help; the palette shows all of them.
-fn fitting(keys: impl Iterator<Item = String>) -> String {
-    let mut names = String::new();
-    for key in keys {
-        if width(&names) + width(&key) + 2 < HELP_KEYS {
-            names.push_str(if names.is_empty() { "" } else { "  " });
-            names.push_str(&key);
-        }
-    }
-    names
-}
-
-/// Breaks a sentence into lines of `room` cells, at blanks, and inside of words that are longer than a line.
-fn folded(text: &str, room: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if width(line) + width(word) < room => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.extend(wrapped(word, room)),
-        }
-    }
-    lines
 }
 
 /// Scores an item: a match of the name ranks before a match of only the sentence.
@@ -180,9 +87,44 @@ fn score(fuzzy: &mut Fuzzy, item: &PickerItem) -> Option<(bool, u32)> {
     by_name.map(|score| (true, score)).or_else(|| fuzzy.score(&item.help).map(|score| (false, score)))
 }
 
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, title: &str, list: &PickerState) {
+    let found = list.matches();
+    let names = list.items.iter().map(|item| width(&item.name)).max().unwrap_or(0).max(8) + 2;
+    let keys = list.items.iter().map(|item| width(&item.keys)).max().unwrap_or(0).min(12);
+    let text = |item: &PickerItem| width(&item.help).max(item.why_not.as_ref().map_or(0, |why| width(why)));
+    let longest = list.items.iter().map(|item| names + keys + 1 + text(item)).max().unwrap_or(20);
+    let lines = PICKS.min(list.items.len()) + 1;
+    let inner = window(frame, area, model, theme, title, (longest.min(110), lines));
+    let room = usize::from(inner.width);
+    draw(frame, inner, 0, &typed(&list.line, theme, room));
+    let page = usize::from(inner.height).saturating_sub(1).max(1);
+    let top = (list.at + 1).saturating_sub(page);
+    let below = Rect { y: inner.y + 1, height: inner.height.saturating_sub(1), ..inner };
+    for (at, item) in found.iter().enumerate().skip(top).take(page) {
+        let possible = item.why_not.is_none();
+        let mut pen = LineBuilder::new(theme, room);
+        pen.column(if possible { StyleRole::Text } else { StyleRole::KeyDim }, &item.name, names);
+        pen.column(if possible { StyleRole::Key } else { StyleRole::KeyDim }, &item.keys, keys).gap(1);
+        match &item.why_not {
+            Some(why) => pen.put(StyleRole::KeyDim, why),
+            None => pen.put(StyleRole::Text, &item.help),
+        };
+        draw(frame, below, at - top, &pen.line());
+        if at == list.at {
+            select(frame, below, at - top, 1, theme, true);
+        }
+    }
+    if found.is_empty() {
+        let mut pen = LineBuilder::new(theme, room);
+        pen.put(StyleRole::Dim, "no match");
+        draw(frame, below, 0, &pen.line());
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::*;
+
+    use crate::dialogs::help::{fitting, folded};
 
     #[test]
     fn text_is_folded_by_the_cells_it_takes() {

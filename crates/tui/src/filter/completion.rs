@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use pinnace_core::fuzzy::nearest;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{HealthState, Node, member_of};
 use pinnace_core::world::World;
 
-use super::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
-use crate::screens::fleet::rows::Badge;
-use pinnace_core::fuzzy::nearest;
+use crate::filter::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
+use crate::model::badges::Badge;
 
 /// The most completions that are offered.
 const MOST: usize = 50;
+
 /// The word that stands for all states that need attention.
 const TROUBLE: &str = "trouble";
 
@@ -241,9 +242,10 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use pinnace_core::sample;
     use pinnace_core::world::Observation;
+
+    use super::*;
 
     fn world() -> World {
         let mut world = World::default();

@@ -4,6 +4,7 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
+use crate::widgets::width;
 use crate::wrap::{width, wrapped};
 
 /// The width of the labels.
@@ -51,7 +52,7 @@ impl<'a> DetailLines<'a> {
     pub(crate) fn title(&mut self, name: &str, note: &str) {
         let mut pen = self.pen();
         let most = self.room.saturating_sub(width(note) + 2);
-        pen.put(StyleRole::Title, &crate::widgets::width::middle(name, most));
+        pen.put(StyleRole::Title, &width::middle(name, most));
         pen.until(self.room.saturating_sub(width(note))).put(StyleRole::Dim, note);
         self.push(pen);
     }
@@ -118,6 +119,9 @@ pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<
     }
     lines
 }
+
+/// The cells between the list and the details.
+pub(crate) const GAP: u16 = 2;
 
 #[cfg(test)]
 mod tests {

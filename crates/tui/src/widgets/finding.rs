@@ -1,17 +1,17 @@
 //! A finding as lines: its code, subject and message, then its hint.
 
+use pinnace_core::finding::Finding;
+use pinnace_core::sanitize::clean;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::symbols as signs;
-use crate::widgets::width::wrapped;
-use pinnace_core::finding::Finding;
-use pinnace_core::sanitize::clean;
+use crate::widgets::symbols;
+use crate::wrap::wrapped;
 
 /// Builds the lines of a finding; long text is wrapped, never cut.
 pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
-    let (sign, role) = signs::severity(finding.severity, ascii);
+    let (sign, role) = symbols::severity(finding.severity, ascii);
     let head = format!("{} {}: ", finding.severity, clean(&finding.code));
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
     let told = subject.is_empty() || message.contains(&subject);

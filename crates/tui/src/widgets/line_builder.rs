@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use pinnace_core::plan::plural;
+use pinnace_core::sanitize::is_printable_ascii;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -9,11 +11,9 @@ use ratatui::style::{Modifier, Style};
 use ratatui::text::{Line, Span};
 
 use crate::config::{StyleRole, Theme};
-use crate::state::State;
-use pinnace_core::plan::plural;
-use pinnace_core::sanitize::is_printable_ascii;
-
-use crate::widgets::width::{end, left, width};
+use crate::model::Model;
+use crate::widgets::width::{end, left};
+use crate::wrap::width;
 
 /// A line under construction.
 pub struct LineBuilder<'a> {
@@ -117,15 +117,15 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, rows: usize, theme:
 }
 
 /// Returns whether symbols are drawn in ASCII.
-pub(crate) fn ascii(state: &State) -> bool {
-    state.config.settings.ascii
+pub(crate) fn ascii(model: &Model) -> bool {
+    model.config.settings.ascii
 }
 
 /// Says how many of `total` lines are out of sight if `page` lines from `top` on are shown; `None` if all are in sight.
-pub(crate) fn out_of_sight(state: &State, (top, page): (usize, usize), total: usize) -> Option<String> {
+pub(crate) fn out_of_sight(model: &Model, (top, page): (usize, usize), total: usize) -> Option<String> {
     let below = total.saturating_sub(top + page);
     let (count, place, sign, plain) = if below > 0 { (below, "below", "▼", "v") } else { (top, "above", "▲", "^") };
-    let sign = if ascii(state) { plain } else { sign };
+    let sign = if ascii(model) { plain } else { sign };
     (count > 0 && total > page).then(|| format!("{sign} {count} more {} {place}", plural(count, "line")))
 }
 

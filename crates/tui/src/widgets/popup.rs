@@ -7,11 +7,10 @@ use ratatui::widgets::{Block, Clear, Widget as _};
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::ScreenArea;
-use crate::state::State;
-
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight};
-use crate::widgets::width::width;
+use crate::wrap::width;
 
 /// Borders and corners in ASCII.
 const ASCII: border::Set<'static> = border::Set {
@@ -29,26 +28,26 @@ const ASCII: border::Set<'static> = border::Set {
 pub fn window(
     frame: &mut Frame<'_>,
     area: Rect,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     title: &str,
     size: (usize, usize),
 ) -> Rect {
     let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
-    let body = ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
+    let body = ScreenArea::from(area);
     let outer = layout::popup(body, cells(size.0).saturating_add(4), cells(size.1).saturating_add(2));
-    boxed(frame, crate::view::area(outer), state, theme, title)
+    boxed(frame, rect(outer), model, theme, title)
 }
 
 /// Says on the lower border of a window how many of its lines are out of sight.
 pub(crate) fn note_hidden(
     frame: &mut Frame<'_>,
     inner: Rect,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     (top, total): (usize, usize),
 ) {
-    let Some(text) = out_of_sight(state, (top, usize::from(inner.height)), total) else { return };
+    let Some(text) = out_of_sight(model, (top, usize::from(inner.height)), total) else { return };
     let border = Rect { y: inner.y + inner.height, height: 1, ..inner };
     let text_start = border.width.saturating_sub(u16::try_from(width(&text) + 2).unwrap_or(u16::MAX));
     let place = Rect { x: border.x + text_start, width: border.width - text_start, ..border };
@@ -58,9 +57,9 @@ pub(crate) fn note_hidden(
 }
 
 /// Draws an empty window in this area, and returns the area inside.
-pub fn boxed(frame: &mut Frame<'_>, outer: Rect, state: &State, theme: &Theme, title: &str) -> Rect {
+pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, theme: &Theme, title: &str) -> Rect {
     let block = Block::bordered()
-        .border_set(if ascii(state) { ASCII } else { border::PLAIN })
+        .border_set(if ascii(model) { ASCII } else { border::PLAIN })
         .border_style(theme.style(StyleRole::Border))
         .title(format!(" {title} "))
         .title_style(theme.style(StyleRole::Screen).patch(theme.style(StyleRole::Title)))
@@ -71,3 +70,11 @@ pub fn boxed(frame: &mut Frame<'_>, outer: Rect, state: &State, theme: &Theme, t
     block.render(outer, buffer);
     Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
 }
+
+/// Returns how many lines a window's list has room for.
+pub(crate) fn popup_page(model: &Model) -> usize {
+    usize::from(layout::popup(model.body(), u16::MAX, u16::MAX).height.saturating_sub(2))
+}
+
+/// The number of items that a list to pick from shows below the typed text.
+pub(crate) const PICKS: usize = 12;

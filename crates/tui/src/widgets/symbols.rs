@@ -1,12 +1,12 @@
 //! The symbol, word and role of every status.
 
-use crate::config::StyleRole;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, UnitState};
-use pinnace_core::swarm::HealthState;
-use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
+use pinnace_core::swarm::{Availability, HealthState, Node, NodeState, Task, TaskState};
 use pinnace_core::world::World;
+
+use crate::config::StyleRole;
 
 /// Returns the symbol of a service's state.
 pub fn state(state: HealthState, ascii: bool) -> &'static str {

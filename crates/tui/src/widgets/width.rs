@@ -2,9 +2,7 @@
 
 use unicode_width::UnicodeWidthChar as _;
 
-use crate::wrap::front;
-pub use crate::wrap::width;
-pub(crate) use crate::wrap::wrapped;
+use crate::wrap::{front, width};
 
 /// Cuts a text at its end to at most `most` cells.
 pub fn end(text: &str, most: usize) -> String {

@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::time::Time;
-use pinnace_tui::action::{Action, KeyContext};
-use pinnace_tui::availability::available;
-use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::dialogs::palette::state::{Palette, PaletteEntry, PaletteTarget};
-use pinnace_tui::dialogs::picker::is_motion;
+use pinnace_tui::action::{Action, KeyContext, is_motion};
+use pinnace_tui::app::stack::actions;
+use pinnace_tui::app::{Dialog, State, resolve};
+use pinnace_tui::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Effect;
-use pinnace_tui::screens::actions;
-use pinnace_tui::state::{Dialog, State};
 
 use crate::fixture::{self, bad_night, console, press, seen, six_nodes};
 use crate::scenario;
@@ -99,7 +97,7 @@ pub fn carry_out(state: &mut State, action: Action) -> Vec<Effect> {
 /// Returns the state as text, without the fields that any key changes.
 fn state_text(state: &State) -> String {
     let mut state = state.clone();
-    (state.now, state.last_key, state.attended) = (Time(0), None, BTreeMap::new());
+    (state.model.now, state.model.last_key, state.attended) = (Time(0), None, BTreeMap::new());
     state.pending.clear();
     format!("{state:?}")
 }
@@ -133,7 +131,7 @@ fn every_action_that_is_possible_does_something() {
         };
         let before = state_text(&state);
         for action in actions(context).filter(|action| !excused(*action)) {
-            if available(&state, action).is_err() {
+            if resolve(&state, action).is_err() {
                 continue;
             }
             let mut after = state.clone();

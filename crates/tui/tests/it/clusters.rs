@@ -1,17 +1,19 @@
 //! Tests of several clusters in one console: what the others report, how they are found, and when they are connected.
 
 use pinnace_core::sample::{NOW, service};
+use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::{Role, ServiceMode};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::remembered::RememberedLayout;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
 use pinnace_tui::config::Config;
 use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::remembered::RememberedLayout;
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::state::{ClusterState, Screen, State, WriteProtection};
-use pinnace_tui::update::update;
 
 use crate::fixture::{self, console, node, press};
 use crate::scenario::type_text;
@@ -39,7 +41,7 @@ pub fn two_and_a_context() -> State {
 }
 
 fn name(state: &State) -> &str {
-    &state.cluster().name
+    &state.model.cluster().name
 }
 
 #[test]
@@ -49,18 +51,18 @@ fn a_context_is_connected_once_it_is_opened() {
     assert_eq!(connects(press(&mut state, "shift-tab down enter")), 0);
     assert_eq!(name(&state), "edge");
     assert_eq!(connects(press(&mut state, "shift-tab down enter")), 1);
-    assert_eq!((name(&state), &state.world().link), ("laptop", &ConnectionState::Connecting));
+    assert_eq!((name(&state), &state.model.world().link), ("laptop", &ConnectionState::Connecting));
     assert_eq!(connects(press(&mut state, "shift-tab up enter shift-tab down enter")), 0, "once is enough");
 }
 
 #[test]
 fn next_trouble_moves_to_a_cluster_that_needs_attention() {
     let mut state = two_and_a_context();
-    let chosen = |state: &State| state.clusters[state.fleet.cluster].name.clone();
+    let chosen = |state: &State| state.model.clusters[state.fleet.cluster].name.clone();
     press(&mut state, "shift-tab");
     for keys in ["n", "n", "up N"] {
         press(&mut state, keys);
-        assert_eq!((chosen(&state).as_str(), &state.notice), ("edge", &None), "{keys}");
+        assert_eq!((chosen(&state).as_str(), &state.model.notice), ("edge", &None), "{keys}");
     }
     assert_eq!(name(&state), "prod", "enter opens it");
 }
@@ -70,8 +72,8 @@ fn next_trouble_moves_to_a_node_that_takes_no_tasks() {
     let mut state = console(120, 40, fixture::seen(fixture::bad_night(9), fixture::six_nodes(), Vec::new()));
     press(&mut state, "tab end");
     press(&mut state, "n");
-    assert_eq!(state.notice, None);
-    let chosen = state.fleet.node_id.clone().and_then(|id| state.world().nodes.get(&id));
+    assert_eq!(state.model.notice, None);
+    let chosen = state.fleet.node_id.clone().and_then(|id| state.model.world().nodes.get(&id));
     assert!(chosen.is_some_and(|node| !node.takes_tasks()), "{chosen:?}");
 }
 
@@ -85,7 +87,7 @@ fn the_filter_names_another_cluster() {
     assert!(state.fleet.list.rows.iter().filter_map(FleetRow::service).any(|row| row.name == "cam_sync"));
     press(&mut state, "/ ctrl-u c l u s t e r : x enter");
     assert_eq!((name(&state), state.fleet.filter.typed()), ("edge", ""));
-    assert!(state.messages.back().is_some_and(|notice| notice.text == "no cluster `x`"));
+    assert!(state.model.messages.back().is_some_and(|notice| notice.text == "no cluster `x`"));
 }
 
 #[test]
@@ -96,7 +98,7 @@ fn a_service_of_another_cluster_is_found_and_its_trouble_is_on_every_screen() {
     assert!(lines.iter().any(|line| line.contains("cam_sync") && line.contains("edge")), "{lines:#?}");
     press(&mut state, "enter");
     assert_eq!(name(&state), "edge");
-    assert!(matches!(state.screens.last(), Some(Screen::Service(screen)) if screen.name == "cam_sync"));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "cam_sync"));
     press(&mut state, "esc : c a m space e d g e");
     assert!(
         lines_of(&state).iter().any(|line| line.contains("cam_sync")),
@@ -111,7 +113,7 @@ fn a_service_of_another_cluster_is_found_and_its_trouble_is_on_every_screen() {
 fn the_history_opened_from_the_pane_is_that_of_the_chosen_cluster() {
     let mut state = two_and_a_context();
     press(&mut state, "shift-tab down h");
-    assert!(matches!(state.screens.last(), Some(Screen::History(_))));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::History(_))));
     assert_eq!(name(&state), "edge");
     press(&mut state, "esc");
     assert_eq!(name(&state), "prod");
@@ -122,7 +124,7 @@ fn two_addresses_of_one_swarm_share_the_strictest_protection() {
     let mut state = two_and_a_context();
     let ids: Vec<ClusterId> = ClusterId::numbered([(), ()]).map(|(id, ())| id).collect();
     let (prod, edge) = (ids[0], ids[1]);
-    state.clusters[edge].guard = WriteProtection::Protected;
+    state.model.clusters[edge].guard = WriteProtection::Protected;
     for (cluster, swarm, expected) in [
         (prod, "one", WriteProtection::None),
         (edge, "two", WriteProtection::None),
@@ -133,13 +135,14 @@ fn two_addresses_of_one_swarm_share_the_strictest_protection() {
             &mut state,
             ArrivedMsg { at: NOW, msg: Msg::Observed { cluster, seen: vec![Observation::Engine(engine)] } },
         );
-        assert_eq!(state.clusters[prod].guard, expected, "{swarm}");
+        assert_eq!(state.model.clusters[prod].guard, expected, "{swarm}");
     }
 }
 
 /// Sends observations of a cluster, by its name.
 pub fn see(state: &mut State, name: &str, at: Time, seen: Vec<Observation>) {
-    let found = ClusterId::numbered(0..9).find(|(id, _)| state.clusters.get(*id).is_some_and(|one| one.name == name));
+    let found =
+        ClusterId::numbered(0..9).find(|(id, _)| state.model.clusters.get(*id).is_some_and(|one| one.name == name));
     let msg = Msg::Observed { cluster: found.unwrap().0, seen };
     update(state, ArrivedMsg { at, msg });
 }
@@ -172,13 +175,13 @@ fn all_clusters_are_listed_with_trouble_first_and_keys_act_on_the_cluster_of_the
     assert_eq!(listed(&state), ["edge cam_sync", "prod shop_web", "laptop"]);
     assert_eq!(name(&state), "prod", "the cursor stays on its row");
     press(&mut state, "n enter");
-    assert!(matches!(state.screens.last(), Some(Screen::Service(screen)) if screen.name == "cam_sync"));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "cam_sync"));
     assert_eq!(name(&state), "edge");
     press(&mut state, "esc");
     assert_eq!(listed(&state).len(), 3, "the way back leads to all clusters");
     press(&mut state, "d");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.notice) };
-    assert_eq!(state.clusters[plan.cluster].name, "edge");
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.model.notice) };
+    assert_eq!(state.model.clusters[plan.cluster].name, "edge");
     press(&mut state, "esc c");
     assert_eq!((name(&state), listed(&state).len()), ("edge", 0), "one cluster again: that of the row");
 }
@@ -189,11 +192,15 @@ fn a_cluster_is_folded_by_its_heading() {
     press(&mut state, "home enter");
     assert_eq!(listed(&state), ["edge", "prod shop_web", "laptop"]);
     press(&mut state, "end n");
-    assert_eq!((name(&state), state.row().map(FleetRow::id)), ("edge", Some(FleetRowId::Cluster)), "it hides trouble");
+    assert_eq!(
+        (name(&state), state.fleet.row().map(FleetRow::id)),
+        ("edge", Some(FleetRowId::Cluster)),
+        "it hides trouble"
+    );
     press(&mut state, "right down");
-    assert_eq!(state.row().and_then(FleetRow::service).map(|row| row.name.as_str()), Some("cam_sync"));
+    assert_eq!(state.fleet.row().and_then(FleetRow::service).map(|row| row.name.as_str()), Some("cam_sync"));
     press(&mut state, "left");
-    assert_eq!(state.row().map(FleetRow::id), Some(FleetRowId::Cluster));
+    assert_eq!(state.fleet.row().map(FleetRow::id), Some(FleetRowId::Cluster));
 }
 
 #[test]
@@ -210,7 +217,7 @@ fn a_filter_searches_all_clusters_and_can_name_one() {
         type_text(&mut state, typed);
         press(&mut state, "enter");
         assert_eq!(listed(&state), expected, "{typed}");
-        assert!(state.row().is_some_and(|row| row.service().is_some()), "{typed}: the cursor is on a match");
+        assert!(state.fleet.row().is_some_and(|row| row.service().is_some()), "{typed}: the cursor is on a match");
         press(&mut state, "esc");
         assert_eq!(listed(&state).len(), 3, "{typed}");
     }
@@ -233,7 +240,7 @@ fn a_context_in_the_list_is_connected_by_enter_and_not_by_the_cursor() {
     let mut state = all_of_them();
     let connects = |effects: Vec<Effect>| effects.iter().filter(|one| matches!(one, Effect::Connect { .. })).count();
     assert_eq!(connects(press(&mut state, "end")), 0);
-    assert_eq!((name(&state), &state.world().link), ("laptop", &ConnectionState::Closed));
+    assert_eq!((name(&state), &state.model.world().link), ("laptop", &ConnectionState::Closed));
     assert!(lines_of(&state).iter().any(|line| line.contains("not connected; enter connects")));
     assert_eq!(connects(press(&mut state, "enter")), 1);
 }

@@ -1,6 +1,11 @@
 //! Tests of the completions under a line of the pins: keys, effects, the list, and snapshots.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::action::KeyContext;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{Effect, Msg};
+use pinnace_tui::widgets::tag_list::CompletionState;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -8,10 +13,6 @@ use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::{Fact, FactSource, FactUpdate, LookupError, RateLimit, ResolvedImage};
 use pinnace_core::registry::{VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
-use pinnace_tui::action::KeyContext;
-use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::screens::pins::completion::CompletionState;
-use pinnace_tui::state::{Screen, State};
 
 use crate::completion_states::{REPOSITORY, TAGS, digest, full, image, known, learn, manifest, refused, tags, typed};
 use crate::fixture::{PG, press};
@@ -27,13 +28,13 @@ fn asked(effects: &[Effect]) -> BTreeSet<FactQuery> {
 
 fn list(state: &State) -> &CompletionState {
     match state.screens.last() {
-        Some(Screen::Pins(pins)) => pins.complete.as_ref().expect("no list is open"),
+        Some(OpenScreen::Pins(pins)) => pins.complete.as_ref().expect("no list is open"),
         other => panic!("{other:?}"),
     }
 }
 
 fn is_open(state: &State) -> bool {
-    matches!(state.screens.last(), Some(Screen::Pins(pins)) if pins.complete.is_some())
+    matches!(state.screens.last(), Some(OpenScreen::Pins(pins)) if pins.complete.is_some())
 }
 
 /// Returns the tags of the listed completions, in order.
@@ -44,7 +45,7 @@ fn picks(state: &State) -> Vec<&str> {
 
 fn line(state: &State) -> String {
     match state.screens.last() {
-        Some(Screen::Pins(pins)) => {
+        Some(OpenScreen::Pins(pins)) => {
             let editor = &pins.text.as_ref().unwrap().editor;
             editor.lines()[editor.cursor().0].clone()
         }
@@ -233,16 +234,18 @@ fn the_word_tells_what_it_follows() {
     };
     let mut state = full(200, 60);
     press(&mut state, "down");
-    let Fact::Known { value, .. } = state.clusters[ClusterId::FIRST].facts.versions().clone() else { panic!() };
+    let Fact::Known { value, .. } = state.model.clusters[ClusterId::FIRST].facts.versions().clone() else { panic!() };
     let origin = VersionManifestOrigin::Cache("https://x.example/m.json".into());
-    let at = Some(Time(state.now.0 - 7_200_000));
+    let at = Some(Time(state.model.now.0 - 7_200_000));
     let old = VersionManifest { origin, at, problem: Some("no answer within 10 s".into()), ..(*value).clone() };
     let screen = about(old, &mut state);
     for text in ["(https://x.example/m.json, cached on disk, 2h old;", "not renewed: no answer within 10 s"] {
         assert!(screen.contains(text), "{text}\n{screen}");
     }
-    let fact =
-        Fact::Failed { why: LookupError::Other("m.json: unsupported schema_version 2 (want 1)".into()), at: state.now };
+    let fact = Fact::Failed {
+        why: LookupError::Other("m.json: unsupported schema_version 2 (want 1)".into()),
+        at: state.model.now,
+    };
     learn(&mut state, FactUpdate::Versions(fact));
     let screen = lines_of(&state).join("\n");
     assert!(screen.contains("no version manifest: m.json: unsupported schema_version 2 (want 1)"), "{screen}");
@@ -333,7 +336,7 @@ fn screens() {
         lines_of(&full(width, height));
     }
     let mut state = full(80, 24);
-    state.config.settings.ascii = true;
+    state.model.config.settings.ascii = true;
     let screen = lines_of(&state).join("\n");
     assert!(screen.contains("+ ") && !screen.contains('┌'), "{screen}");
 }
@@ -360,5 +363,5 @@ fn a_proposal_for_all_db_nodes_is_completed_too() {
     assert!(line(&state).starts_with("# image = \"…\""), "{}", line(&state));
     press(&mut state, "tab");
     assert!(line(&state).starts_with("image = \"\""), "{}", line(&state));
-    assert!(is_open(&state), "{:?}", state.notice);
+    assert!(is_open(&state), "{:?}", state.model.notice);
 }

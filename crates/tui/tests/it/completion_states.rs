@@ -1,14 +1,14 @@
 //! States with completions under a line of the pins, and the answers for them.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{Effect, Msg};
 use std::sync::Arc;
 
 use pinnace_core::image::Digest;
 use pinnace_core::registry::{Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage, Tags};
 use pinnace_core::registry::{VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
-use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::State;
 
 use crate::fixture::press;
 use crate::scenario::{self, pass, send, type_text};
@@ -27,7 +27,7 @@ pub fn learn(state: &mut State, learned: FactUpdate) -> Vec<Effect> {
 }
 
 pub fn known<T>(state: &State, value: T, via: FactSource) -> Fact<T> {
-    Fact::Known { value, at: state.now, via }
+    Fact::Known { value, at: state.model.now, via }
 }
 
 pub fn manifest(state: &mut State) -> Vec<Effect> {
@@ -48,7 +48,7 @@ pub fn tags(state: &mut State, repository: &str, names: &str) -> Vec<Effect> {
 }
 
 pub fn refused(state: &mut State, repository: &str, why: LookupError) -> Vec<Effect> {
-    let fact = Fact::Failed { why, at: state.now };
+    let fact = Fact::Failed { why, at: state.model.now };
     learn(state, FactUpdate::Tags(repository.into(), fact))
 }
 
@@ -64,7 +64,7 @@ pub fn image(state: &mut State, tag: &str, digit: char, days: i64) -> Vec<Effect
         platform: None,
         manifest: digest(digit),
         layers: Vec::new(),
-        config: ImageConfig { created: Some(Time(state.now.0 - days * 86_400_000)), ..ImageConfig::default() },
+        config: ImageConfig { created: Some(Time(state.model.now.0 - days * 86_400_000)), ..ImageConfig::default() },
     };
     let fact = known(state, Arc::new(about), FactSource::Registry);
     learn(state, FactUpdate::ImageInfo(format!("{REPOSITORY}@{}", digest(digit)), fact));

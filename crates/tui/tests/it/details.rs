@@ -5,10 +5,10 @@ use pinnace_core::journal::{ChangeState, Direction, UnitState};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::state::State;
 
 use crate::fixture::{self, One, change, console, press, six_nodes};
 use crate::scenario::{self, night, send};

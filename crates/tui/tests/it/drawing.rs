@@ -2,10 +2,9 @@
 
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::{State, reading_time};
 use pinnace_tui::config::Theme;
-use pinnace_tui::reading_time;
-use pinnace_tui::state::State;
+use pinnace_tui::model::clusters::ClusterId;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
@@ -14,11 +13,11 @@ use ratatui::buffer::Buffer;
 /// was shown just now is drawn as it is once the operator had the time to read it, and what this machine saw earlier was read.
 pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
     let mut later = state.clone();
-    later.now = reading_time::ends_at(state).unwrap_or(state.now);
-    later.opened = Time(later.opened.0 - 10_000);
-    let world = &mut later.clusters[ClusterId::FIRST].world;
+    later.model.now = reading_time::ends_at(state).unwrap_or(state.model.now);
+    later.model.opened = Time(later.model.opened.0 - 10_000);
+    let world = &mut later.model.clusters[ClusterId::FIRST].world;
     if !world.knows_events() {
-        let heard = world.heard.unwrap_or(later.now);
+        let heard = world.heard.unwrap_or(later.model.now);
         world.apply(Observation::Events(Vec::new()), heard);
     }
     draw_now(&later, size, theme)
@@ -27,7 +26,7 @@ pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
 /// Draws the state as it is at its own time.
 pub fn draw_now(state: &State, (width, height): (u16, u16), theme: &Theme) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
-    terminal.draw(|frame| pinnace_tui::view::view(frame, state, theme)).unwrap();
+    terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, theme)).unwrap();
     terminal.backend().buffer().clone()
 }
 
@@ -43,7 +42,7 @@ pub fn lines(buffer: &Buffer) -> Vec<String> {
                 continue;
             }
             line.push_str(buffer[(x, y)].symbol());
-            skip = pinnace_tui::widgets::width::width(buffer[(x, y)].symbol()).saturating_sub(1);
+            skip = pinnace_tui::wrap::width(buffer[(x, y)].symbol()).saturating_sub(1);
         }
         line.trim_end().to_owned()
     };

@@ -8,11 +8,14 @@ use pinnace_core::registry::{Fact, FactSource, FactUpdate, ImageInfo};
 use pinnace_core::swarm::{NodeState, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ApiList, ConnectionState, Observation};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::{follow_up, is_behind, take_in, update};
+use pinnace_tui::model::badges::Badge;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::screens::fleet::rows::{Badge, FleetRow, FleetRowsInput, ServiceRow, build};
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::{follow_up, is_behind, take_in, update};
+use pinnace_tui::screens::fleet::rows::build;
+use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowsInput, ServiceRow};
 
 use crate::fixture::{self, One, bad_night, console, not_found, press, six_nodes};
 use crate::scenario::{image_info, pins, resolved, send};
@@ -29,7 +32,7 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
 /// Returns an observation of a service's tasks in which the newest one has this state.
 fn tasks(state: &State, service: &str, word: TaskState) -> Observation {
     let id = format!("{service}-id");
-    let mut tasks = state.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
+    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
     tasks[0].state = word;
     Observation::Tasks { service: id, tasks }
 }
@@ -59,7 +62,7 @@ fn a_thousand_events_keep_no_key_waiting() {
     press(&mut state, "j");
     settle(&mut state);
     let before = built(&state);
-    let mut services: Vec<_> = state.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
+    let mut services: Vec<_> = state.model.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
     for service in &mut services {
         service.places.image = "r.example/app:2".into();
     }
@@ -81,13 +84,13 @@ fn a_key_waits_only_for_the_rows_that_it_shows() {
     press(&mut state, "j");
     settle(&mut state);
     let before = built(&state);
-    let mut services: Vec<_> = state.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
+    let mut services: Vec<_> = state.model.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
     services.retain(|service| service.name.starts_with("s9"));
     for service in &mut services {
         service.places.image = "r.example/app:2".into();
     }
     let msg = Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(services)] };
-    let at = state.now;
+    let at = state.model.now;
     take_in(&mut state, ArrivedMsg { at, msg });
     press(&mut state, "j");
     assert_eq!(built(&state), before, "the news are about the end of the list");
@@ -114,7 +117,7 @@ fn an_event_builds_the_rows_of_its_group_only() {
     assert_eq!(built(&state), before, "nothing changed");
     let same = vec![
         Observation::Link(ConnectionState::Live),
-        Observation::Nodes(state.clusters[ClusterId::FIRST].world.nodes.values().cloned().collect()),
+        Observation::Nodes(state.model.clusters[ClusterId::FIRST].world.nodes.values().cloned().collect()),
         Observation::Unreadable(ApiList::Tasks, 0),
     ];
     observe(&mut state, same.clone());
@@ -126,7 +129,8 @@ fn an_event_builds_the_rows_of_its_group_only() {
 
 /// Returns the answers that show, one after another, that an image is built on an older build of its base.
 fn outdated_base(state: &State) -> [FactUpdate; 3] {
-    let images = state.clusters[ClusterId::FIRST].world.services.values().map(|service| service.image().to_owned());
+    let images =
+        state.model.clusters[ClusterId::FIRST].world.services.values().map(|service| service.image().to_owned());
     let mut images = images.filter_map(|image| ImageRef::parse(&image).ok());
     let (image, digest) = images.find_map(|image| Some((image.clone(), image.digest?))).unwrap();
     let FactUpdate::ImageInfo(by_digest, Fact::Known { value, at, via }) = image_info(&image.by_digest(&digest)) else {
@@ -148,7 +152,7 @@ fn outdated_base(state: &State) -> [FactUpdate; 3] {
 fn rows_that_are_kept_equal_those_that_would_be_built() {
     let mut state = console(200, 400, fixture::seen(bad_night(9), six_nodes(), Vec::new()));
     let check = |state: &State, what: &str| {
-        let one = &state.clusters[ClusterId::FIRST];
+        let one = &state.model.clusters[ClusterId::FIRST];
         let (cache, fleet) = (RefCell::default(), &state.fleet);
         let (folds, filter, order) = (&fleet.list.folds, &fleet.filter, fleet.order);
         let (world, facts) = (&one.world, &one.facts);
@@ -162,7 +166,7 @@ fn rows_that_are_kept_equal_those_that_would_be_built() {
             kept: None,
             flat: None,
             page: 300,
-            now: state.now,
+            now: state.model.now,
         };
         assert_eq!(*state.fleet.list.rows, *build(&input), "after {what}");
     };
@@ -174,13 +178,13 @@ fn rows_that_are_kept_equal_those_that_would_be_built() {
         observe(&mut state, vec![seen]);
         check(&state, service);
     }
-    let mut moved = state.clusters[ClusterId::FIRST].world.services["shop_web-id"].clone();
+    let mut moved = state.model.clusters[ClusterId::FIRST].world.services["shop_web-id"].clone();
     moved.labels.clear();
     observe(&mut state, vec![Observation::SomeServices(vec![moved])]);
     check(&state, "a service that left its stack");
     observe(&mut state, vec![Observation::GoneServices(vec!["shop_api-id".into()])]);
     check(&state, "a removed service");
-    let mut services: Vec<_> = state.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
+    let mut services: Vec<_> = state.model.clusters[ClusterId::FIRST].world.services.values().cloned().collect();
     services.pop();
     observe(&mut state, vec![Observation::Services(services)]);
     check(&state, "a list without the last service");
@@ -211,7 +215,7 @@ fn keys_do_not_sort_the_tasks_of_a_service() {
     let mut state = console(200, 60, fixture::seen(vec![service], six_nodes(), Vec::new()));
     press(&mut state, "enter");
     let order = |state: &State| match state.screens.last() {
-        Some(Screen::Service(screen)) => screen.order.clone().unwrap(),
+        Some(OpenScreen::Service(screen)) => screen.order.clone().unwrap(),
         other => panic!("{other:?}"),
     };
     let sorted = order(&state);
@@ -227,7 +231,7 @@ fn keys_do_not_sort_the_tasks_of_a_service() {
 fn a_long_text_of_pins_is_checked_when_the_typing_pauses() {
     let mut state = pins(120, 40);
     let checks = |state: &State| match state.screens.last() {
-        Some(Screen::Pins(screen)) => screen.text.as_ref().unwrap().checks(),
+        Some(OpenScreen::Pins(screen)) => screen.text.as_ref().unwrap().checks(),
         other => panic!("{other:?}"),
     };
     let says = |state: &State, text: &str| lines_of(state).iter().any(|line| line.contains(text));
@@ -236,7 +240,7 @@ fn a_long_text_of_pins_is_checked_when_the_typing_pauses() {
     press(&mut state, "a b c d");
     assert_eq!(checks(&state), before);
     assert!(says(&state, "not checked yet"));
-    let pause = Time(state.now.0 + 1000);
+    let pause = Time(state.model.now.0 + 1000);
     update(&mut state, ArrivedMsg { at: pause, msg: Msg::Tick });
     assert_eq!(checks(&state), before + 1);
     assert!(!says(&state, "not checked yet"));

@@ -2,9 +2,9 @@
 
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::State;
 
 use crate::fixture::{One, log_line, press};
 use crate::scenario::{self, send};
@@ -12,9 +12,9 @@ use crate::screens::lines_of;
 
 /// Sends the history of the failed unit's service, with one failed task; returns the tasks whose logs are requested.
 fn fails(state: &mut State, id: &str) -> Vec<String> {
-    let planned = state.clusters[ClusterId::FIRST].local_changes[0].plan.units[1].clone();
+    let planned = state.model.clusters[ClusterId::FIRST].local_changes[0].plan.units[1].clone();
     let failed = One::new(&planned.service, &planned.to.image, 1).task("mgr-2", TaskState::Failed, 0, "exit 3").tasks;
-    let at = Some(state.now);
+    let at = Some(state.model.now);
     let task = Task {
         id: id.to_owned(),
         service: planned.service_id.as_str().into(),

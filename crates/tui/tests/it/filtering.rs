@@ -1,8 +1,8 @@
 //! Tests of filter and order: help while a filter is typed, its return with its screen, sorting, and what the next console remembers.
 
+use pinnace_tui::app::State;
+use pinnace_tui::app::remembered::RememberedLayout;
 use pinnace_tui::msg::Effect;
-use pinnace_tui::remembered::RememberedLayout;
-use pinnace_tui::state::State;
 
 use crate::fixture::{self, console, press};
 use crate::scenario::type_text;
@@ -44,7 +44,7 @@ fn a_mistake_is_named_and_underlined() {
 fn the_cursor_stays_on_its_service_when_the_filter_goes() {
     let mut state = night(120);
     press(&mut state, "/ w e b enter n esc");
-    let name = |state: &State| state.row().and_then(|row| row.service()).map(|row| row.name.clone());
+    let name = |state: &State| state.fleet.row().and_then(|row| row.service()).map(|row| row.name.clone());
     assert!(name(&state).is_some_and(|name| name.contains("web")), "{:?}", name(&state));
     assert_eq!(state.fleet.filter.typed(), "");
 }
@@ -53,9 +53,9 @@ fn the_cursor_stays_on_its_service_when_the_filter_goes() {
 fn a_filter_returns_with_its_screen() {
     let mut state = night(120);
     press(&mut state, "/ w e b enter shift-tab down enter");
-    assert_eq!((state.cluster().name.as_str(), state.fleet.filter.typed()), ("staging", ""));
+    assert_eq!((state.model.cluster().name.as_str(), state.fleet.filter.typed()), ("staging", ""));
     press(&mut state, "shift-tab up enter");
-    assert_eq!((state.cluster().name.as_str(), state.fleet.filter.typed()), ("prod-eu", "web"));
+    assert_eq!((state.model.cluster().name.as_str(), state.fleet.filter.typed()), ("prod-eu", "web"));
     let rows = |state: &State| lines_of(state).join("\n").matches("INC-4711").count();
     press(&mut state, "h");
     assert_eq!(rows(&state), 2);
@@ -85,7 +85,10 @@ fn nodes_have_an_order_of_their_own_and_the_cursor_stays_on_its_node() {
     let mut state = night(80);
     press(&mut state, "tab");
     let names = |state: &State| -> Vec<String> {
-        pinnace_tui::update::nodes(state).iter().map(|node| node.hostname.clone()).collect()
+        pinnace_tui::screens::fleet::nodes(&state.model, &state.fleet)
+            .iter()
+            .map(|node| node.hostname.clone())
+            .collect()
     };
     assert_eq!(names(&state)[0], "wrk-2", "the one that is down");
     press(&mut state, "> down");
@@ -106,7 +109,7 @@ fn the_next_console_begins_with_the_layout_of_the_last_one() {
     for (is_named, cluster) in [(false, "staging"), (true, "prod-eu")] {
         let mut next = night(120);
         layout.restore(&mut next, is_named);
-        assert_eq!((next.cluster().name.as_str(), next.details), (cluster, state.details));
+        assert_eq!((next.model.cluster().name.as_str(), next.model.details), (cluster, state.model.details));
         assert_eq!(next.fleet.order, state.fleet.order);
         assert_eq!(saved(&press(&mut next, "down")), None, "nothing changed");
     }

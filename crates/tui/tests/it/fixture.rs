@@ -1,6 +1,11 @@
 //! Test swarms: one with several failing services, and any number of healthy ones.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::update::update;
+use pinnace_tui::app::{State, reading_time};
+use pinnace_tui::config::Config;
+use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::{ClusterId, ClusterState};
+use pinnace_tui::msg::{ArrivedMsg, Msg};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,12 +21,6 @@ use pinnace_core::swarm::{
 use pinnace_core::swarm::{COMPONENT, DATABASE, DB_NODE, STACK};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
-use pinnace_tui::config::Config;
-use pinnace_tui::layout::TerminalSize;
-use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::reading_time;
-use pinnace_tui::state::{ClusterState, State};
-use pinnace_tui::update::update;
 
 /// The time of all tests: 2026-11-20T02:14:07Z.
 pub const NOW: Time = Time(1_795_140_847_000);
@@ -390,7 +389,7 @@ pub fn change(
 
 /// Returns the time at which the operator has read what is on the screen; the next key comes then.
 pub fn once_read(state: &State) -> Time {
-    reading_time::ends_at(state).unwrap_or(state.now)
+    reading_time::ends_at(state).unwrap_or(state.model.now)
 }
 
 /// Presses keys, written as in a keymap file, and returns the effects.
@@ -411,7 +410,7 @@ pub fn not_found(state: &mut State, reference: &str) {
         cluster: ClusterId::FIRST,
         learned: pinnace_core::registry::FactUpdate::Image(reference.into(), fact),
     };
-    update(state, ArrivedMsg { at: state.now, msg });
+    update(state, ArrivedMsg { at: state.model.now, msg });
 }
 
 /// Returns the observations of several past changes.
@@ -458,9 +457,9 @@ pub fn log_line(at: Option<i64>, task: &str, text: &str) -> LogEntry {
 
 /// Sends lines to the open log.
 pub fn send_log(state: &mut State, lines: Vec<LogEntry>, is_past: bool) {
-    let Some(pinnace_tui::state::Screen::Logs(logs)) = state.screens.last() else { return };
+    let Some(pinnace_tui::app::stack::OpenScreen::Logs(logs)) = state.screens.last() else { return };
     let msg = Msg::Log { log: logs.log, news: LogNews::Lines { lines, is_past } };
-    update(state, ArrivedMsg { at: state.now, msg });
+    update(state, ArrivedMsg { at: state.model.now, msg });
 }
 
 /// Presses keys, and sends some lines if this opens a log.
@@ -475,7 +474,7 @@ pub fn log(state: &mut State, keys: &str) {
     let line =
         |at: usize| log_line(i64::try_from(at).ok().map(|at| at * 1000 - 60_000), tasks[at / 2 % 3], texts[at % 3]);
     send_log(state, (0..45).map(line).collect(), true);
-    let Some(pinnace_tui::state::Screen::Logs(logs)) = state.screens.last() else { return };
+    let Some(pinnace_tui::app::stack::OpenScreen::Logs(logs)) = state.screens.last() else { return };
     let msg = Msg::Log { log: logs.log, news: LogNews::Complete };
-    update(state, ArrivedMsg { at: state.now, msg });
+    update(state, ArrivedMsg { at: state.model.now, msg });
 }

@@ -5,11 +5,12 @@ use pinnace_core::sample;
 use pinnace_core::swarm::{Role, TaskState, UpdateState, UpdateStatus};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, Observation};
+use pinnace_tui::app::State;
+use pinnace_tui::app::remembered::RememberedLayout;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::remembered::RememberedLayout;
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::update;
 
 use crate::clusters::{see, two_and_a_context};
 use crate::fixture::{self, NOW, One, change, console, node, press, seen, six_nodes};
@@ -68,11 +69,11 @@ fn listed<'a>(state: &State, texts: &[&'a str]) -> Vec<&'a str> {
 }
 
 fn name(state: &State) -> &str {
-    &state.cluster().name
+    &state.model.cluster().name
 }
 
 fn service(state: &State) -> Option<(&str, &str)> {
-    state.row().and_then(FleetRow::service).map(|row| (name(state), row.name.as_str()))
+    state.fleet.row().and_then(FleetRow::service).map(|row| (name(state), row.name.as_str()))
 }
 
 #[test]
@@ -145,11 +146,11 @@ fn keys_act_on_the_cluster_of_the_row() {
     press(&mut state, "down down");
     assert_eq!(service(&state), Some(("prod-eu", "storefront-n1-host-2")));
     press(&mut state, "up enter");
-    assert!(matches!(state.screens.last(), Some(Screen::Service(screen)) if screen.name == "shop_api"));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "shop_api"));
     assert_eq!(name(&state), "staging");
     press(&mut state, "esc d");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.notice) };
-    assert_eq!(state.clusters[plan.cluster].name, "staging");
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.model.notice) };
+    assert_eq!(state.model.clusters[plan.cluster].name, "staging");
     assert_eq!(goals(&state)[0].group().name, "shop");
 }
 
@@ -207,7 +208,7 @@ fn marks_of_several_clusters_have_a_plan_for_each() {
     assert!(lines_of(&state)[1].contains("2 marked CLUSTER"), "{}", lines_of(&state)[1]);
     press(&mut state, "d");
     let groups: Vec<String> = goals(&state).iter().map(|goal| goal.group().to_string()).collect();
-    assert_eq!(groups, ["database/storefront", "service/mail"], "{:?}", state.notice);
+    assert_eq!(groups, ["database/storefront", "service/mail"], "{:?}", state.model.notice);
 }
 
 #[test]
@@ -227,7 +228,7 @@ fn a_cluster_that_does_not_answer_comes_first_and_its_rows_are_said_to_be_old() 
 fn a_cluster_unfolds_its_healthy_services() {
     let mut state = flat();
     press(&mut state, "end enter");
-    assert_eq!((name(&state), state.row().map(FleetRow::id)), ("staging", Some(FleetRowId::Cluster)));
+    assert_eq!((name(&state), state.fleet.row().map(FleetRow::id)), ("staging", Some(FleetRowId::Cluster)));
     assert_eq!(
         listed(&state, &["staging cluster", "cron", "shop_web", "mail"]),
         ["mail", "staging cluster", "cron", "shop_web"]
@@ -245,7 +246,7 @@ fn an_unfinished_change_has_a_row_that_opens_it() {
     let line = lines.iter().find(|line| line.contains("shop stack")).unwrap_or_else(|| panic!("{lines:#?}"));
     assert!(line.contains("staging") && line.contains("unfinished"), "{line}");
     press(&mut state, "n n n n n n");
-    assert_eq!(state.row().and_then(FleetRow::group).map(|group| group.name.as_str()), Some("shop"));
+    assert_eq!(state.fleet.row().and_then(FleetRow::group).map(|group| group.name.as_str()), Some("shop"));
     press(&mut state, "enter");
     assert_eq!((name(&state), state.screens.len()), ("staging", 1));
 }
@@ -257,9 +258,9 @@ fn no_other_service_is_selected_when_one_is_deleted() {
     press(&mut state, "home down");
     let left: Vec<String> = vec!["mail-id".into()];
     see(&mut state, "staging", NOW, vec![Observation::GoneServices(left)]);
-    assert_eq!((name(&state), state.row().map(FleetRow::id)), ("staging", Some(FleetRowId::Cluster)));
+    assert_eq!((name(&state), state.fleet.row().map(FleetRow::id)), ("staging", Some(FleetRowId::Cluster)));
     press(&mut state, "R");
-    assert!(state.screens.is_empty(), "{:?}", state.notice);
+    assert!(state.screens.is_empty(), "{:?}", state.model.notice);
 }
 
 #[test]
@@ -286,7 +287,7 @@ fn the_mark_of_a_cluster_is_for_the_rows_below_its_heading() {
         let mut state = flat();
         press(&mut state, &format!("end {unfold} space"));
         let marks = &state.fleet.list.marks.services;
-        let marked: Vec<&str> = marks.iter().map(|id| &*state.world().services[id].name).collect();
+        let marked: Vec<&str> = marks.iter().map(|id| &*state.model.world().services[id].name).collect();
         assert_eq!(marked, ["cron", "shop_web"], "what is wrong stands further up");
         press(&mut state, "space");
         assert!(state.fleet.list.marks.services.is_empty());

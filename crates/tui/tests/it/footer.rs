@@ -2,10 +2,11 @@
 
 use pinnace_core::plan::{Goal, NodeAction};
 use pinnace_core::swarm::{GroupKey, Node, TaskState};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::state::{Screen, State};
 
 use crate::fixture::{One, PG, console, pinned, press, seen, six_nodes};
 use crate::scenario;
@@ -86,7 +87,9 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     assert!(text.starts_with("o activate wrk-3 …  W why pending  R roll back to"), "{text}");
     for keys in ["o enter", "esc W o enter"] {
         press(&mut state, keys);
-        let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{keys}: {}", lines_of(&state).join("\n")) };
+        let Some(OpenScreen::Plan(plan)) = state.screens.last() else {
+            panic!("{keys}: {}", lines_of(&state).join("\n"))
+        };
         let Goal::Nodes { nodes, action, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
         assert_eq!((nodes[0].as_str(), *action), ("wrk-3-id", NodeAction::Activate), "{keys}");
     }

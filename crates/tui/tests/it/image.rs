@@ -1,6 +1,10 @@
 //! Tests of the image screen: the selected image, its queries, its contract, its files, and snapshots.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::action::KeyContext;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{Effect, Msg};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -11,9 +15,6 @@ use pinnace_core::registry::{
     IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
 };
 use pinnace_core::time::Time;
-use pinnace_tui::action::KeyContext;
-use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{Screen, State};
 
 use crate::fixture::{NOW, PG, console, history, pinned, press};
 use crate::scenario::{self, send, type_text};
@@ -118,9 +119,9 @@ fn answer(state: &mut State) {
     is(state, "ubuntu", ubuntu);
 }
 
-fn screen(state: &State) -> &pinnace_tui::screens::image_details::state::ImageState {
+fn screen(state: &State) -> &pinnace_tui::screens::image_details::ImageState {
     match state.screens.last() {
-        Some(Screen::Image(screen)) => screen,
+        Some(OpenScreen::Image(screen)) => screen,
         other => panic!("{other:?}"),
     }
 }
@@ -163,7 +164,7 @@ fn the_image_under_the_cursor_is_meant() {
     assert_eq!(image(pins, "i"), "ghcr.io/acme/pg:1", "in another line: what the member would run");
     let mut state = night(120, 40);
     press(&mut state, "g g / s h o p enter g g i");
-    assert_eq!(state.notice.clone().unwrap().text, "image details: choose a service first");
+    assert_eq!(state.model.notice.clone().unwrap().text, "image details: choose a service first");
 }
 
 #[test]
@@ -186,7 +187,7 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     assert!(shown.contains("run `docker login docker.io` as the user that runs pinnace, or\n"), "{shown}");
     insta::assert_snapshot!("image_failed_80x24", picture(&state));
     press(&mut state, "esc");
-    state.now = Time(NOW.0 + 6000);
+    state.model.now = Time(NOW.0 + 6000);
     assert_eq!(asked(&press(&mut state, "i")), [FactQuery::Image(QUEUE.into())].into());
 }
 
@@ -223,7 +224,7 @@ fn the_contract_of_the_pins_is_judged() {
     press(&mut pins, "esc n i");
     let contract = screen(&pins).contract.clone();
     assert!(
-        matches!(contract, Some(pinnace_tui::screens::image_details::state::ContractLookup::Loaded(contract)) if contract.name == "service")
+        matches!(contract, Some(pinnace_tui::screens::image_details::ContractLookup::Loaded(contract)) if contract.name == "service")
     );
 }
 
@@ -236,7 +237,7 @@ fn files(paths: &[(&str, FileKind)]) -> ImageFilesState {
 fn files_are_read_only_when_asked_for() {
     let mut state = night(120, 60);
     press(&mut state, "i f");
-    assert_eq!(state.notice.clone().unwrap().text, "files: still loading");
+    assert_eq!(state.model.notice.clone().unwrap().text, "files: still loading");
     answer(&mut state);
     let effects = press(&mut state, "f");
     let Some(Effect::ReadFiles { cluster: ClusterId::FIRST, image, abouts }) =
@@ -256,7 +257,7 @@ fn files_are_read_only_when_asked_for() {
     press(&mut state, "G");
     assert!(text(&state).contains("reading layer 2 of 2, 40 MB of 117 MB …"), "{}", text(&state));
     press(&mut state, "f");
-    assert_eq!(state.notice.clone().unwrap().text, "still reading the files");
+    assert_eq!(state.model.notice.clone().unwrap().text, "still reading the files");
     assert!(press(&mut state.clone(), "esc").contains(&Effect::StopFiles));
 
     tell(&mut state, ImageFilesState::Failed(LookupError::Other("its layer ends too early".into())));

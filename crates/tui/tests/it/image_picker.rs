@@ -4,9 +4,10 @@ use pinnace_core::change::ChangeEventKind;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Goal;
 use pinnace_core::registry::{Fact, FactQuery, FactUpdate, LookupError};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{Screen, State};
 
 use crate::completion_states::{REPOSITORY, TAGS, digest, image, manifest, tags};
 use crate::fixture::{One, console, press, seen, six_nodes};
@@ -71,7 +72,7 @@ fn a_tag_that_moved_is_not_called_unlikely_to_move() {
 fn an_image_of_the_list_is_applied_with_few_keys_and_by_digest() {
     let mut state = opened(120, 40);
     press(&mut state, "down enter");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.screens) };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{:?}", state.screens) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
     assert!(text.contains(&format!("[node.n1]\nimage = \"{REPOSITORY}:{NEWER}\"")), "{text}");
     scenario::found(&mut state, &format!("{REPOSITORY}:{NEWER}"), 'c');
@@ -90,16 +91,16 @@ fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
     let mut state = on_failing(120, 40);
     press(&mut state, "I");
     let why = LookupError::Unreachable("no answer in 10 s".into());
-    let learned = FactUpdate::Tags(REPOSITORY.into(), Fact::Failed { why, at: state.now });
+    let learned = FactUpdate::Tags(REPOSITORY.into(), Fact::Failed { why, at: state.model.now });
     scenario::send(&mut state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned });
     press(&mut state, "enter");
-    let said = state.notice.take().map(|notice| notice.text);
+    let said = state.model.notice.take().map(|notice| notice.text);
     assert_eq!(said.as_deref(), Some("nothing to plan: no image is chosen"));
     type_text(&mut state, "9.9-hotfix");
     let text = lines_of(&state).join("\n");
     assert!(text.contains("enter plans the tag 9.9-hotfix as you typed it"), "{text}");
     press(&mut state, "enter");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
     assert!(text.contains(&format!("image = \"{REPOSITORY}:9.9-hotfix\"")), "{text}");
 }
@@ -111,7 +112,7 @@ fn a_mistyped_tag_is_planned_as_typed_and_the_similar_one_is_named() {
     let text = lines_of(&state).join("\n");
     assert!(text.contains(&format!("{NEWER} is similar")), "{text}");
     press(&mut state, "enter");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", lines_of(&state).join("\n")) };
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
     assert!(text.contains(":17.10-spock5.0.01-standard-1\""), "{text}");
 }
@@ -154,7 +155,7 @@ fn the_key_that_selects_the_tag_makes_a_pin_of_a_proposal() {
     let mut state = scenario::pins(120, 40);
     press(&mut state, "e");
     let lines = |state: &State| match state.screens.last() {
-        Some(Screen::Pins(screen)) => screen.text.as_ref().unwrap().editor.lines().to_vec(),
+        Some(OpenScreen::Pins(screen)) => screen.text.as_ref().unwrap().editor.lines().to_vec(),
         _ => panic!("no pins"),
     };
     let at = lines(&state).iter().position(|text| text.starts_with("# image = ") && !text.contains('…')).unwrap();

@@ -4,18 +4,20 @@ use pinnace_core::finding::Severity;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::model::Notice;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::state::{Notice, Screen, State};
-use pinnace_tui::update::update;
 
 use crate::fixture::{self, NOW, console, press};
 use crate::scenario::send;
 use crate::screens::lines_of;
 
 fn chosen(state: &State) -> Option<FleetRowId> {
-    state.row().map(FleetRow::id)
+    state.fleet.row().map(FleetRow::id)
 }
 
 /// Sends what the swarm shows at a time, in seconds from the start.
@@ -51,7 +53,7 @@ fn a_notice_covers_no_row() {
     press(&mut state, "space G");
     let rows = state.fleet.list.rows.len();
     for _ in 0..rows {
-        let name = state.row().and_then(FleetRow::service).map(|row| row.name.clone());
+        let name = state.fleet.row().and_then(FleetRow::service).map(|row| row.name.clone());
         send(
             &mut state,
             Msg::Notice(Notice {
@@ -76,7 +78,7 @@ fn the_effective_images_end_with_their_last_line() {
     let mut state = console(80, 24, fixture::seen(fixture::bad_night(31), fixture::six_nodes(), Vec::new()));
     press(&mut state, "p");
     let (cluster, group) = match state.screens.last() {
-        Some(Screen::Pins(pins)) => (pins.cluster, pins.group.clone()),
+        Some(OpenScreen::Pins(pins)) => (pins.cluster, pins.group.clone()),
         other => panic!("{other:?}"),
     };
     send(&mut state, Msg::Draft { cluster, group, text: None, at: None });
@@ -85,7 +87,7 @@ fn the_effective_images_end_with_their_last_line() {
     press(&mut state, "down");
     assert_eq!(lines_of(&state), bottom);
     press(&mut state, "up");
-    let top = |state: &State| matches!(state.screens.last(), Some(Screen::Pins(pins)) if pins.top < 1000);
+    let top = |state: &State| matches!(state.screens.last(), Some(OpenScreen::Pins(pins)) if pins.top < 1000);
     assert!(top(&state), "{:?}", lines_of(&state));
 }
 

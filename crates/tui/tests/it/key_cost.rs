@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use pinnace_core::swarm::TaskState;
-use pinnace_tui::state::State;
-use pinnace_tui::update::{follow_up, is_behind};
+use pinnace_tui::app::State;
+use pinnace_tui::app::update::{follow_up, is_behind};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
@@ -18,7 +18,7 @@ fn counted_keys(state: &mut State) {
     let mut terminal = Terminal::new(TestBackend::new(120, 40)).unwrap();
     for key in ["j", "k"] {
         press(state, key);
-        terminal.draw(|frame| pinnace_tui::view::view(frame, state, &state.config.theme)).unwrap();
+        terminal.draw(|frame| pinnace_tui::app::view::view(frame, state, &state.model.config.theme)).unwrap();
     }
 }
 

@@ -5,17 +5,16 @@ use pinnace_core::registry::FactQuery;
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::action::KeyContext;
-use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::dialogs::state::Dialog;
-use pinnace_tui::dialogs::state::TextDialog;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
+use pinnace_tui::prompts::TextDialog;
+use pinnace_tui::screens::fleet::FocusedPane;
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::screens::fleet::state::FocusedPane;
-use pinnace_tui::screens::service::state::ServiceTab;
-use pinnace_tui::selection::Selection;
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::update;
+use pinnace_tui::screens::service::ServiceTab;
 
 use crate::fixture::{self, NOW, console, press};
 use crate::screens::lines_of;
@@ -27,7 +26,7 @@ fn night() -> State {
 }
 
 fn chosen(state: &State) -> String {
-    match state.row().map(FleetRow::id) {
+    match state.fleet.row().map(FleetRow::id) {
         Some(FleetRowId::Service(id)) => id.trim_end_matches("-id").to_owned(),
         Some(FleetRowId::Group(group)) => group.to_string(),
         other => format!("{other:?}"),
@@ -50,7 +49,7 @@ fn a_filter_works_as_it_is_typed_and_enter_keeps_it() {
     assert_eq!(state.context(), KeyContext::FooterInput);
     assert!(services(&state).iter().all(|name| name.contains("web")), "live: {:?}", services(&state));
     press(&mut state, "enter enter");
-    let Some(Screen::Service(screen)) = state.screens.last() else { panic!("{:?}", state.screens) };
+    let Some(OpenScreen::Service(screen)) = state.screens.last() else { panic!("{:?}", state.screens) };
     assert_eq!(screen.name, "shop_web");
     press(&mut state, "esc esc");
     assert_eq!(state.fleet.filter.typed(), "", "the first esc leaves the service, the second shows all again");
@@ -73,7 +72,7 @@ fn opening_asks_a_registry_only_about_what_is_failing() {
         });
         wants.flatten().filter_map(|want| if let FactQuery::Image(image) = want { Some(image) } else { None }).collect()
     };
-    let images: Vec<_> = state.clusters[ClusterId::FIRST].facts.looked_up().collect();
+    let images: Vec<_> = state.model.clusters[ClusterId::FIRST].facts.looked_up().collect();
     assert_eq!(images, ["ghcr.io/pgedge/pgedge-postgres:my-custom-image"]);
     let after = asked(&press(&mut state, "down"));
     assert!(after.iter().any(|image| image.contains("shop/api:2.8.1")), "then what is on the screen: {after:?}");
@@ -100,7 +99,7 @@ fn what_is_not_possible_says_why() {
     let mut state = night();
     press(&mut state, "g g down up");
     press(&mut state, "/ s h o p enter g g i");
-    let notice = state.notice.clone().unwrap();
+    let notice = state.model.notice.clone().unwrap();
     assert_eq!(notice.text, "image details: choose a service first");
     assert_eq!(press(&mut state, "z x").iter().filter(|effect| **effect == Effect::Quit).count(), 0);
     assert_eq!(state.pending, []);
@@ -143,7 +142,7 @@ fn the_cursor_stays_on_what_was_acted_on_when_it_is_well_again() {
         services[at] = if name == "queue" { healed } else { healed.database("storefront", "n1") };
         let seen = fixture::seen(services, fixture::six_nodes(), Vec::new());
         update(&mut state, ArrivedMsg { at: NOW, msg: Msg::Observed { cluster: ClusterId::FIRST, seen } });
-        assert!(!state.row().unwrap().is_trouble());
+        assert!(!state.fleet.row().unwrap().is_trouble());
         assert_eq!(chosen(&state), name, "{keys}");
     }
 }
@@ -219,7 +218,7 @@ fn a_node_filters_by_itself() {
 fn another_cluster_is_shown_with_enter() {
     let mut state = night();
     press(&mut state, "shift-tab down enter");
-    assert_eq!((state.cluster().name.as_str(), state.fleet.pane), ("staging", FocusedPane::Services));
+    assert_eq!((state.model.cluster().name.as_str(), state.fleet.pane), ("staging", FocusedPane::Services));
 }
 
 #[test]
@@ -228,9 +227,9 @@ fn the_palette_runs_what_is_chosen() {
     press(&mut state, ": h i s t");
     assert_eq!(state.context(), KeyContext::Palette);
     press(&mut state, "enter");
-    assert!(matches!(state.screens.last(), Some(Screen::History(_))) && state.modal.is_none());
+    assert!(matches!(state.screens.last(), Some(OpenScreen::History(_))) && state.modal.is_none());
     press(&mut state, "enter");
-    let Some(Screen::History(screen)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::History(screen)) = state.screens.last() else { panic!() };
     assert_eq!(screen.open.len(), 1);
 }
 
@@ -238,7 +237,7 @@ fn the_palette_runs_what_is_chosen() {
 fn the_cursor_of_the_history_stays_on_its_row_while_others_arrive_above_it() {
     let mut state = night();
     press(&mut state, "h");
-    let change = |state: &State| Selection::of(state).change;
+    let change = |state: &State| state.selection().change;
     let newest = change(&state);
     assert!(newest.is_some());
     let what =
@@ -255,11 +254,11 @@ fn the_cursor_of_the_history_stays_on_its_row_while_others_arrive_above_it() {
 fn a_theme_is_tried_and_taken_back() {
     let mut state = night();
     press(&mut state, "T d a y");
-    assert_eq!(state.config.theme.name(), "day");
+    assert_eq!(state.model.config.theme.name(), "day");
     press(&mut state, "esc");
-    assert_eq!(state.config.theme.name(), "ansi16");
+    assert_eq!(state.model.config.theme.name(), "ansi16");
     press(&mut state, "T d a y enter");
-    assert_eq!((state.config.theme.name(), state.modal.is_none()), ("day", true));
+    assert_eq!((state.model.config.theme.name(), state.modal.is_none()), ("day", true));
 }
 
 #[test]
@@ -267,7 +266,7 @@ fn a_service_has_several_parts() {
     let mut state = night();
     press(&mut state, "enter tab");
     let tab = |state: &State| match state.screens.last() {
-        Some(Screen::Service(screen)) => screen.tab,
+        Some(OpenScreen::Service(screen)) => screen.tab,
         _ => panic!(),
     };
     assert_eq!(tab(&state), ServiceTab::Settings);
@@ -303,7 +302,7 @@ fn a_lost_link_says_so_and_keeps_what_was_seen() {
         &mut state,
         ArrivedMsg { at, msg: Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::Link(lost)] } },
     );
-    let banner = pinnace_tui::banner::banner(&state).unwrap();
+    let banner = pinnace_tui::model::banner::banner(&state.model).unwrap();
     assert_eq!(banner.text, "data is 1m old: the connection was refused");
     assert!(!services(&state).is_empty());
 }
@@ -318,7 +317,7 @@ fn every_command_can_be_pressed_everywhere_without_harm() {
             let mut state = opened.clone();
             let keys: Vec<String> = pinnace_tui::action::KeyContext::ALL
                 .iter()
-                .filter_map(|context| state.config.keymap.keys_for(*context, *action).map(ToString::to_string))
+                .filter_map(|context| state.model.config.keymap.keys_for(*context, *action).map(ToString::to_string))
                 .collect();
             for keys in keys {
                 press(&mut state, &keys);
@@ -354,13 +353,13 @@ fn closed_screens_open_again_until_another_is_opened() {
     assert!(depth(&state) == 2 && !is_timeline(&state), "its history");
     press(&mut state, "alt-right");
     assert_eq!(depth(&state), 2);
-    assert!(state.notice.as_ref().is_some_and(|notice| notice.text.contains("no screen was closed")));
+    assert!(state.model.notice.as_ref().is_some_and(|notice| notice.text.contains("no screen was closed")));
 }
 
 #[test]
 fn a_terminal_too_small_for_the_screens_takes_no_keys() {
     let mut state = crate::scenario::night(120, 40);
-    let (now, small) = (state.now, TerminalSize { width: 40, height: 10 });
+    let (now, small) = (state.model.now, TerminalSize { width: 40, height: 10 });
     update(&mut state, ArrivedMsg { at: now, msg: Msg::Resize(small) });
     assert_eq!(press(&mut state, "d a enter"), []);
     assert!(state.screens.is_empty() && state.modal.is_none());
@@ -380,7 +379,7 @@ fn esc_returns_from_the_nodes_to_the_services() {
 fn esc_with_nothing_to_close_says_nothing() {
     let mut state = crate::scenario::night(120, 40);
     press(&mut state, "esc");
-    assert_eq!(state.notice, None);
+    assert_eq!(state.model.notice, None);
 }
 
 #[test]

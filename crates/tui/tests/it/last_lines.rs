@@ -2,10 +2,10 @@
 
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::journal::ChangeState;
-use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::last_lines::LeftChanges;
+use pinnace_tui::app::last_lines::LeftChanges;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::model::tour::Tour;
 use pinnace_tui::msg::Msg;
-use pinnace_tui::tour::Tour;
 
 use crate::scenario::{self, CHANGE, event, send};
 
@@ -27,18 +27,18 @@ fn an_unfinished_change_is_named_with_the_whole_command_that_continues_it() {
     for (name, option) in
         [("default", ""), ("prod-eu", " --context prod-eu"), ("ssh://ops@mgr-1", " --host ssh://ops@mgr-1")]
     {
-        name.clone_into(&mut state.clusters[ClusterId::FIRST].name);
+        name.clone_into(&mut state.model.clusters[ClusterId::FIRST].name);
         let command =
             format!("the change of storefront is unfinished; continue with `pinnace resume {CHANGE}{option}`");
         assert_eq!(left.outcomes(&state), [command]);
     }
-    state.clusters[ClusterId::FIRST].has_local_journal = true;
+    state.model.clusters[ClusterId::FIRST].has_local_journal = true;
     assert!(
         left.outcomes(&state)[0].ends_with("--host ssh://ops@mgr-1 --journal disk`"),
         "{:?}",
         left.outcomes(&state)
     );
-    state.tour = Some(Tour::default());
+    state.model.tour = Some(Tour::default());
     assert_eq!(left.outcomes(&state), ["the change of storefront is unfinished, and ends with the demo"]);
 }
 

@@ -1,20 +1,21 @@
 //! Tests of what is typed, pasted, received and copied beyond any reasonable size or form.
 
 use pinnace_core::world::{ConnectionState, Observation};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::{follow_up, take_in};
 use pinnace_tui::config::Config;
 use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::screens::pins::state::EditedPins;
-use pinnace_tui::state::{ClusterState, Screen, State};
-use pinnace_tui::update::{follow_up, take_in};
+use pinnace_tui::screens::pins::EditedPins;
 
 use crate::fixture::{self, NOW, One, console, press};
 use crate::scenario::{pins, send};
 use crate::screens::lines_of;
 
 fn text(state: &State) -> &EditedPins {
-    let Some(Screen::Pins(pins)) = state.screens.last() else { panic!("{:?}", state.screens) };
+    let Some(OpenScreen::Pins(pins)) = state.screens.last() else { panic!("{:?}", state.screens) };
     pins.text.as_ref().unwrap()
 }
 
@@ -38,7 +39,7 @@ fn a_paste_that_is_too_long_is_refused_as_a_whole() {
     let before = text(&state).editor.text();
     send(&mut state, Msg::Paste("word\n".repeat(100_000)));
     assert_eq!(text(&state).editor.text(), before);
-    assert_eq!(state.notice.as_ref().unwrap().text, "not inserted: pins can have at most 400 kB");
+    assert_eq!(state.model.notice.as_ref().unwrap().text, "not inserted: pins can have at most 400 kB");
     press(&mut state, "esc esc /");
     send(&mut state, Msg::Paste("x".repeat(50_000)));
     assert_eq!(state.fleet.filter.typed(), "");
@@ -50,7 +51,7 @@ fn the_longest_log_line_is_kept_whole_for_searches() {
     let mut state = console(120, 40, fixture::seen(fixture::bad_night(0), fixture::six_nodes(), Vec::new()));
     press(&mut state, "l");
     fixture::send_log(&mut state, vec![fixture::log_line(None, "1", &"x".repeat(1_000_000))], false);
-    let Some(Screen::Logs(logs)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Logs(logs)) = state.screens.last() else { panic!() };
     let text = logs.lines.shown().next().unwrap().entry.text.as_str();
     assert_eq!(text.len(), 1_000_000);
     assert!(crate::screens::lines_of(&state).iter().any(|line| line.contains(&"x".repeat(60))));

@@ -1,17 +1,17 @@
 //! Tests of a login to a registry from the console: the form, its effects, and the secrecy of the password.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::action::KeyContext;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::{Dialog, State};
+use pinnace_tui::dialogs::login::LoginField;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{Effect, Msg};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use pinnace_core::redacted::Redacted;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::{Fact, FactUpdate, LookupError};
-use pinnace_tui::action::KeyContext;
-use pinnace_tui::dialogs::login::state::LoginField;
-use pinnace_tui::dialogs::state::Dialog;
-use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{Screen, State};
 
 use crate::fixture::press;
 use crate::scenario::{self, send, type_text};
@@ -28,7 +28,7 @@ fn asked(effects: &[Effect]) -> BTreeSet<FactQuery> {
 }
 
 fn refuse(state: &mut State, reference: &str, why: LookupError) -> Vec<Effect> {
-    let fact = Fact::Failed { why, at: state.now };
+    let fact = Fact::Failed { why, at: state.model.now };
     send(state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned: FactUpdate::Image(reference.into(), fact) })
 }
 
@@ -114,10 +114,10 @@ fn what_was_refused_is_asked_for_again() {
         Msg::LoggedIn { cluster: ClusterId::FIRST, host: "reg.example.com:5000".into(), user: "ops".into() },
     );
     assert_eq!(asked(&effects), [FactQuery::Image(IMAGE.into())].into(), "what the screen goes by");
-    let facts = &state.clusters[ClusterId::FIRST].facts;
+    let facts = &state.model.clusters[ClusterId::FIRST].facts;
     assert_eq!(facts.image("reg.example.com:5000/shop/api:8"), &Fact::Unknown, "it may only have been hidden");
     assert!(facts.image("ghcr.io/x/y:1").failed().is_some(), "another registry's answer stands");
-    let told = state.notice.clone().unwrap();
+    let told = state.model.notice.clone().unwrap();
     assert_eq!(told.text, "reg.example.com:5000 is used as ops until this console ends");
     assert_eq!(facts.refused().collect::<Vec<_>>(), ["ghcr.io/x/y:1"]);
 
@@ -125,7 +125,7 @@ fn what_was_refused_is_asked_for_again() {
     press(&mut state, "P");
     let msg = Msg::LoggedIn { cluster: ClusterId::FIRST, host: "reg.example.com:5000".into(), user: "ops".into() };
     assert!(asked(&send(&mut state, msg)).contains(&FactQuery::Image(IMAGE.into())), "for the plan as well");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert!(!plan.queries().is_empty(), "it is made anew");
 }
 

@@ -2,11 +2,12 @@
 
 use pinnace_core::logs::{LogGap, LogNews};
 use pinnace_core::time::Time;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::screens::logs::state::LogsState;
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::update;
+use pinnace_tui::screens::logs::LogsState;
 
 use crate::fixture::{self, NOW, console, log_line, press, send_log};
 use crate::screens::lines_of;
@@ -16,7 +17,7 @@ fn night() -> State {
 }
 
 fn logs(state: &State) -> &LogsState {
-    let Some(Screen::Logs(logs)) = state.screens.last() else { panic!("{:?}", state.screens) };
+    let Some(OpenScreen::Logs(logs)) = state.screens.last() else { panic!("{:?}", state.screens) };
     logs
 }
 
@@ -31,7 +32,7 @@ fn followed(state: &mut State, keys: &str) -> (Vec<String>, Option<Time>) {
         Effect::FollowLogs { cluster: ClusterId::FIRST, services, since, .. } => Some((services, since)),
         _ => None,
     });
-    follows.unwrap_or_else(|| panic!("{keys}: {:?}", state.notice))
+    follows.unwrap_or_else(|| panic!("{keys}: {:?}", state.model.notice))
 }
 
 /// Returns the first line of the screen that has this text.
@@ -140,7 +141,7 @@ fn a_log_pauses_and_follows() {
 fn a_search_moves_between_its_matches_and_a_filter_hides_the_rest() {
     let mut state = night();
     press(&mut state, "l n");
-    assert_eq!(state.notice.clone().unwrap().text, "next match: no text is searched for");
+    assert_eq!(state.model.notice.clone().unwrap().text, "next match: no text is searched for");
     fixture::log(&mut state, "");
     press(&mut state, "/ f a t a l enter");
     line_with(&state, "fatal: 15 of 15");
@@ -148,7 +149,7 @@ fn a_search_moves_between_its_matches_and_a_filter_hides_the_rest() {
     line_with(&state, "fatal: 13 of 15");
     press(&mut state, "n n n");
     line_with(&state, "fatal: 1 of 15");
-    assert_eq!(state.notice.clone().unwrap().text, "went on at the first match");
+    assert_eq!(state.model.notice.clone().unwrap().text, "went on at the first match");
     press(&mut state, "N");
     line_with(&state, "fatal: 15 of 15");
     press(&mut state, "& c h e c k enter");
@@ -182,7 +183,7 @@ fn a_log_is_read_again_from_a_time_and_lines_of_removed_tasks_stay() {
     let mut state = night();
     fixture::log(&mut state, "l");
     press(&mut state, "s x enter");
-    assert!(state.notice.clone().unwrap().text.starts_with("`x` is no time: use a duration"));
+    assert!(state.model.notice.clone().unwrap().text.starts_with("`x` is no time: use a duration"));
     assert_eq!(followed(&mut state, "backspace 5 m enter"), (vec!["queue-id".to_owned()], Some(Time(NOW.0 - 300_000))));
     let left = logs(&state).lines.shown().map(|line| line.entry.task.id.clone()).collect::<Vec<_>>();
     assert!(!left.is_empty() && left.iter().all(|task| task == "gone"), "{left:?}");

@@ -6,10 +6,11 @@ use pinnace_core::plan::{Goal, NodeAction, ReplicaTarget, Scope};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::state::{Screen, State};
 
 use crate::completion_states::tags;
 use crate::fixture::{One, console, press, seen, six_nodes};
@@ -31,7 +32,7 @@ fn marked(state: &State) -> BTreeSet<&str> {
 /// Returns the goals of the plans on the screen.
 pub fn goals(state: &State) -> Vec<Goal> {
     match state.screens.last() {
-        Some(Screen::Plan(screen)) => screen.each().map(|plan| plan.goal.clone()).collect(),
+        Some(OpenScreen::Plan(screen)) => screen.each().map(|plan| plan.goal.clone()).collect(),
         other => panic!("{other:?}"),
     }
 }
@@ -49,7 +50,7 @@ fn a_key_marks_the_row_and_moves_on_and_a_group_means_its_services() {
         ["queue", "storefront-n1-host-1", "storefront-n1-host-2", "storefront-n2-host-3"].into()
     );
     assert!(lines_of(&state)[1].contains("4 marked"), "{}", lines_of(&state)[1]);
-    assert_ne!(state.row().and_then(|row| row.group()).map(|group| group.name.as_str()), Some("storefront"));
+    assert_ne!(state.fleet.row().and_then(|row| row.group()).map(|group| group.name.as_str()), Some("storefront"));
     mark(&mut state, &["storefront-n2-host-3"]);
     assert_eq!(
         marked(&state),
@@ -78,7 +79,7 @@ fn marks_stay_through_filters_until_they_are_cleared() {
 /// Lets services disappear, and then nodes.
 fn delete(state: &mut State, services: &[&str], nodes: &[&str]) {
     let services = services.iter().map(|name| format!("{name}-id")).collect();
-    let left = state.world().nodes.values().filter(|node| !nodes.contains(&node.hostname.as_str())).cloned();
+    let left = state.model.world().nodes.values().filter(|node| !nodes.contains(&node.hostname.as_str())).cloned();
     let seen = vec![Observation::GoneServices(services), Observation::Nodes(left.collect())];
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
 }
@@ -96,7 +97,7 @@ fn an_action_on_a_marked_service_that_was_deleted_is_for_no_other_service() {
     delete(&mut state, &["queue"], &[]);
     for key in ["d", "R", "I", "+", "-", "#", "="] {
         press(&mut state, key);
-        let said = state.notice.take().unwrap();
+        let said = state.model.notice.take().unwrap();
         assert!(state.screens.is_empty() && state.modal.is_none(), "{key}");
         assert!(said.text.contains("what you marked no longer exists"), "{key}: {}", said.text);
         assert_eq!(said.hint, "press esc to clear the marks", "{key}");
@@ -112,7 +113,9 @@ fn an_action_on_a_marked_node_that_was_removed_is_for_no_other_node() {
     delete(&mut state, &[], &["mgr-2"]);
     assert!(lines_of(&state).join("\n").contains("1 removed"), "{:?}", lines_of(&state));
     press(&mut state, "o");
-    assert!(state.modal.is_none() && state.notice.take().unwrap().text.contains("what you marked no longer exists"));
+    assert!(
+        state.modal.is_none() && state.model.notice.take().unwrap().text.contains("what you marked no longer exists")
+    );
 }
 
 #[test]
@@ -120,7 +123,7 @@ fn each_cluster_keeps_its_marks() {
     let mut state = night(120, 40);
     mark(&mut state, &["queue", "shop_web"]);
     press(&mut state, "shift-tab down enter");
-    assert_eq!((state.cluster().name.as_str(), marked(&state).len()), ("staging", 0));
+    assert_eq!((state.model.cluster().name.as_str(), marked(&state).len()), ("staging", 0));
     press(&mut state, "shift-tab up enter");
     assert_eq!(marked(&state), ["queue", "shop_web"].into());
 }
@@ -158,13 +161,13 @@ fn an_action_is_planned_for_the_marked_services_and_not_for_the_row_under_the_cu
 fn what_one_of_the_marked_services_forbids_is_refused_with_its_name() {
     let mut state = night(120, 40);
     mark(&mut state, &["shop_api", "shop_web"]);
-    let mut service = state.clusters[ClusterId::FIRST].world.services["shop_web-id"].clone();
+    let mut service = state.model.clusters[ClusterId::FIRST].world.services["shop_web-id"].clone();
     service.mode = pinnace_core::swarm::ServiceMode::Global;
     let seen = vec![Observation::SomeServices(vec![service])];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     for (key, reason) in [("+", "shop_web: "), ("=", "no drift")] {
         press(&mut state, key);
-        let said = state.notice.take().unwrap().text;
+        let said = state.model.notice.take().unwrap().text;
         assert!(state.screens.is_empty() && said.contains(reason), "{key}: {said}");
     }
 }
@@ -187,12 +190,12 @@ fn marked_services_without_a_way_back_are_named_before_a_plan_opens() {
         send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     }
     press(&mut state, "R");
-    let said = state.notice.take().unwrap().text;
+    let said = state.model.notice.take().unwrap().text;
     assert_eq!(said, "nothing to roll back: no earlier image is known to have run well in mail, queue");
     assert!(state.screens.is_empty());
     mark(&mut state, &["shop"]);
     press(&mut state, "R");
-    let said = state.notice.take().unwrap().text;
+    let said = state.model.notice.take().unwrap().text;
     assert_eq!(said, "2 services left out: no earlier image is known to have run well in mail, queue");
     let [Goal::Back { scope, .. }] = &goals(&state)[..] else { panic!("{:?}", goals(&state)) };
     assert_eq!(*scope, Scope::Service("shop".into()));
@@ -203,7 +206,7 @@ fn too_many_groups_are_refused() {
     let services = (0..51).map(|at| One::new(&format!("one{at}"), "r.io/a:1", 1).up("mgr-1", 60)).collect();
     let mut state = console(120, 40, seen(services, six_nodes(), Vec::new()));
     press(&mut state, "* d");
-    assert!(state.notice.take().unwrap().text.contains("of 51 groups"), "{:?}", lines_of(&state));
+    assert!(state.model.notice.take().unwrap().text.contains("of 51 groups"), "{:?}", lines_of(&state));
     mark(&mut state, &["one7"]);
     press(&mut state, "d");
     assert_eq!(goals(&state).len(), 50);

@@ -5,14 +5,16 @@ use pinnace_core::image::Digest;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Goal;
 use pinnace_core::registry::{Fact, FactQuery, FactSource, FactUpdate, ResolvedImage};
+use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::Role;
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::config::Config;
 use pinnace_tui::layout::TerminalSize;
+use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRow;
-use pinnace_tui::state::{ClusterState, Screen, State, WriteProtection};
 
 use crate::completion_states::tags;
 use crate::fixture::{NOW, One, node, press, seen};
@@ -67,7 +69,7 @@ fn carried_out(state: &mut State, (cluster, plan, _): (&str, String, String), ou
     let (cluster, change) = (id(cluster), format!("change-{cluster}"));
     send(state, Msg::ChangeStarted { cluster, plan, change: change.clone() });
     let kind = ChangeEventKind::Ended { state: outcome, text: String::new() };
-    let event = ChangeEvent { index: 0, at: state.now, kind };
+    let event = ChangeEvent { index: 0, at: state.model.now, kind };
     send(state, Msg::ChangeEvent { cluster, change: change.clone(), event });
     send(state, Msg::ChangeEnded { cluster, change, text: outcome.label().into() })
 }
@@ -78,13 +80,13 @@ fn lose(state: &mut State, name: &str) -> Vec<Effect> {
 }
 
 fn said(state: &State) -> &str {
-    state.notice.as_ref().map_or("", |notice| &notice.text)
+    state.model.notice.as_ref().map_or("", |notice| &notice.text)
 }
 
 #[test]
 fn what_a_filter_finds_in_all_clusters_is_changed_cluster_by_cluster() {
     let mut state = planned(120, 40);
-    let row = state.row().map(FleetRow::id);
+    let row = state.fleet.row().map(FleetRow::id);
     assert_eq!(goals(&state).len(), 3);
     let mut effects = press(&mut state, "w a");
     for (at, name) in CLUSTERS.into_iter().enumerate() {
@@ -95,11 +97,11 @@ fn what_a_filter_finds_in_all_clusters_is_changed_cluster_by_cluster() {
         effects = carried_out(&mut state, next, ChangeState::Done);
     }
     assert_eq!(applied(&effects), None);
-    assert!(said(&state).contains("all 3 groups ended well"), "{:?}", state.notice);
+    assert!(said(&state).contains("all 3 groups ended well"), "{:?}", state.model.notice);
     let text = lines_of(&state).join("\n");
     assert!(!text.contains("to plan a rollback") || text.contains("to plan a rollback in lab"), "{text}");
     press(&mut state, "esc");
-    assert_eq!((state.cluster().name.as_str(), state.row().map(FleetRow::id)), ("prod", row));
+    assert_eq!((state.model.cluster().name.as_str(), state.fleet.row().map(FleetRow::id)), ("prod", row));
     assert!(!lines_of(&state)[1].contains("marked"), "{}", lines_of(&state)[1]);
 }
 
@@ -116,7 +118,7 @@ fn the_header_names_the_cluster_of_the_plan_under_the_cursor() {
         assert!(title.contains(&format!("{name} › shop › plan {} of 3", at + 1)), "{title}");
     }
     press(&mut state, "esc");
-    assert_eq!(state.cluster().name, "prod", "the way back leads to the row");
+    assert_eq!(state.model.cluster().name, "prod", "the way back leads to the row");
 }
 
 #[test]
@@ -160,17 +162,17 @@ fn a_cluster_that_does_not_answer_is_named_before_anything_is_applied() {
 fn each_protected_cluster_is_named_before_the_first_change() {
     let mut state = planned(120, 40);
     for name in ["prod", "lab"] {
-        state.clusters[id(name)].guard = WriteProtection::Protected;
+        state.model.clusters[id(name)].guard = WriteProtection::Protected;
     }
     assert_eq!(applied(&press(&mut state, "w a")), None);
-    assert!(said(&state).contains("a change needs a reason"), "{:?}", state.notice);
+    assert!(said(&state).contains("a change needs a reason"), "{:?}", state.model.notice);
     type_text(&mut state, "CVE");
     press(&mut state, "enter a");
     for (name, wrong) in [("prod", "lab"), ("lab", "prod")] {
         assert!(lines_of(&state)[0].contains(&format!("{name} › shop")), "{}", lines_of(&state)[0]);
         type_text(&mut state, wrong);
         assert_eq!(applied(&press(&mut state, "enter")), None);
-        assert!(said(&state).contains(&format!("the name of this cluster is {name}")), "{:?}", state.notice);
+        assert!(said(&state).contains(&format!("the name of this cluster is {name}")), "{:?}", state.model.notice);
         type_text(&mut state, name);
         let effects = press(&mut state, "enter");
         assert_eq!(applied(&effects).map(|(cluster, _, why)| (cluster, why)).is_some(), name == "lab");
@@ -182,7 +184,7 @@ fn one_key_marks_row_by_row_and_no_whole_cluster_on_its_way() {
     let mut state = all(120, 40);
     press(&mut state, "home down");
     for (name, marked) in [("prod", 1), ("prod", 2), ("edge", 3), ("lab", 4), ("lab", 3)] {
-        assert_eq!(state.cluster().name, name, "{:#?}", lines_of(&state));
+        assert_eq!(state.model.cluster().name, name, "{:#?}", lines_of(&state));
         press(&mut state, "space");
         assert!(lines_of(&state)[1].contains(&format!("{marked} marked")), "{:#?}", lines_of(&state));
     }
@@ -244,8 +246,8 @@ fn with_one_swarm_id(names: &[&str]) -> State {
 
 /// Returns the clusters and groups of the open plans.
 fn plans(state: &State) -> Vec<(&str, &str)> {
-    let Some(Screen::Plan(screen)) = state.screens.last() else { panic!("{:#?}", lines_of(state)) };
-    screen.each().map(|plan| (&*state.clusters[plan.cluster].name, &*plan.goal.group().name)).collect()
+    let Some(OpenScreen::Plan(screen)) = state.screens.last() else { panic!("{:#?}", lines_of(state)) };
+    screen.each().map(|plan| (&*state.model.clusters[plan.cluster].name, &*plan.goal.group().name)).collect()
 }
 
 #[test]
@@ -260,25 +262,25 @@ fn a_service_under_two_names_of_its_swarm_is_changed_once_and_that_is_said() {
 fn what_is_marked_in_a_copy_of_a_swarm_is_changed_there() {
     let mut state = with_one_swarm_id(&["prod", "lab"]);
     let row = |state: &State, wanted: &str| {
-        state.cluster().name == wanted && state.row().is_some_and(|row| row.service().is_some())
+        state.model.cluster().name == wanted && state.fleet.row().is_some_and(|row| row.service().is_some())
     };
     press(&mut state, "home");
     for (name, service) in [("prod", "queue"), ("lab", "shop_web")] {
-        while !(row(&state, name) && state.row().unwrap().service().unwrap().name == service) {
+        while !(row(&state, name) && state.fleet.row().unwrap().service().unwrap().name == service) {
             press(&mut state, "down");
         }
         press(&mut state, "space");
     }
     press(&mut state, "d");
     assert_eq!(plans(&state), [("prod", "queue"), ("lab", "shop")]);
-    assert!(state.notice.is_none(), "{:?}", state.notice);
+    assert!(state.model.notice.is_none(), "{:?}", state.model.notice);
 }
 
 #[test]
 fn pictures() {
     for (width, height) in [(80, 24), (120, 40)] {
         let mut state = planned(width, height);
-        state.clusters[id("lab")].guard = WriteProtection::Protected;
+        state.model.clusters[id("lab")].guard = WriteProtection::Protected;
         insta::assert_snapshot!(format!("marks_clusters_plan_{width}x{height}"), picture(&state));
     }
 }

@@ -3,9 +3,10 @@
 use pinnace_core::change::{ChangeEvent, ChangeEventKind};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::{Dialog, State};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{Dialog, Screen, State};
 
 use crate::fixture::press;
 use crate::marks::{goals, mark};
@@ -35,7 +36,7 @@ fn started(state: &mut State, plan: &str, change: &str) -> Vec<Effect> {
 /// Ends a change with an outcome, and returns the effects.
 fn ended(state: &mut State, change: &str, outcome: ChangeState) -> Vec<Effect> {
     let kind = ChangeEventKind::Ended { state: outcome, text: String::new() };
-    let event = ChangeEvent { index: 0, at: state.now, kind };
+    let event = ChangeEvent { index: 0, at: state.model.now, kind };
     let cluster = ClusterId::FIRST;
     let effects = send(state, Msg::ChangeEvent { cluster, change: change.into(), event });
     assert_eq!(applied(&effects), None, "its log is not complete yet");
@@ -61,7 +62,7 @@ fn each_group_is_changed_after_the_one_before_it() {
         effects = ended(&mut state, change, ChangeState::Done);
     }
     assert_eq!((groups.join(" "), applied(&effects)), ("shop svc00 svc01".to_owned(), None));
-    assert!(state.notice.as_ref().unwrap().text.contains("all 3 groups ended well"), "{:?}", state.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("all 3 groups ended well"), "{:?}", state.model.notice);
     assert!(state.fleet.list.marks.services.is_empty());
 }
 
@@ -73,7 +74,7 @@ fn a_failure_leaves_the_other_groups_and_their_marks() {
         started(&mut state, &plan, "one");
         let effects = ended(&mut state, "one", outcome);
         assert_eq!(applied(&effects), None, "{outcome:?}");
-        let said = state.notice.as_ref().unwrap();
+        let said = state.model.notice.as_ref().unwrap();
         assert!(said.text.starts_with("not applied to svc00, svc01: the change of shop ended"), "{said:?}");
         assert_eq!(state.fleet.list.marks.services, ["svc00_api-id".to_owned(), "svc01_api-id".to_owned()].into());
     }
@@ -87,7 +88,7 @@ fn a_stop_and_step_mode_hold_for_the_groups_that_wait() {
         started(&mut state, &plan, "one");
         press(&mut state, stop);
         assert_eq!(applied(&ended(&mut state, "one", ChangeState::Done)), None);
-        let said = &state.notice.as_ref().unwrap().text;
+        let said = &state.model.notice.as_ref().unwrap().text;
         assert!(said.contains(why), "{said}");
         assert_eq!(state.fleet.list.marks.services.len(), 2);
     }
@@ -98,12 +99,12 @@ fn a_group_that_another_client_edited_meanwhile_is_not_changed() {
     let mut state = planned(120, 40);
     let (_, plan) = applied(&press(&mut state, "w a")).unwrap();
     started(&mut state, &plan, "one");
-    let mut service = state.clusters[ClusterId::FIRST].world.services["svc00_api-id"].clone();
+    let mut service = state.model.clusters[ClusterId::FIRST].world.services["svc00_api-id"].clone();
     service.rest = pinnace_core::swarm::UntouchedHash("edited".into());
     let seen = vec![Observation::SomeServices(vec![service])];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     assert_eq!(applied(&ended(&mut state, "one", ChangeState::Done)), None);
-    let said = &state.notice.as_ref().unwrap().text;
+    let said = &state.model.notice.as_ref().unwrap().text;
     assert!(said.starts_with("not applied to svc00, svc01: stale"), "{said}");
 }
 
@@ -119,7 +120,7 @@ fn quitting_names_the_groups_that_wait() {
 fn the_cursor_moves_through_all_groups_and_warnings_are_acknowledged_for_all() {
     let mut state = planned(120, 40);
     let group = |state: &State| match state.screens.last() {
-        Some(Screen::Plan(plan)) => plan.goal.group().name.clone(),
+        Some(OpenScreen::Plan(plan)) => plan.goal.group().name.clone(),
         other => panic!("{other:?}"),
     };
     press(&mut state, "end");
@@ -135,14 +136,14 @@ fn the_cursor_moves_through_all_groups_and_warnings_are_acknowledged_for_all() {
     }
     assert_eq!(seen, ["shop", "svc00", "svc01"]);
     press(&mut state, "s");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert!(plan.each().all(|one| one.stepping == plan.stepping));
 }
 
 #[test]
 fn groups_that_change_nothing_come_last_and_are_left_out() {
     let mut state = scaled(120, 40, "queue", "");
-    let mut stopped = state.clusters[ClusterId::FIRST].world.services["orders-n1-id"].clone();
+    let mut stopped = state.model.clusters[ClusterId::FIRST].world.services["orders-n1-id"].clone();
     stopped.mode = pinnace_core::swarm::ServiceMode::Replicated(0);
     let seen = vec![Observation::SomeServices(vec![stopped])];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -2,10 +2,10 @@
 
 use pinnace_core::swarm::TaskState;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::state::State;
 
 use crate::fixture::{self, One, console, press, six_nodes};
 use crate::scenario::{night, pass, send};
@@ -26,7 +26,7 @@ fn a_key_for_a_service_that_was_just_removed_changes_no_other() {
         observe(&mut state, vec![Observation::GoneServices(vec!["shop_web-id".into()])]);
         press(&mut state, key);
         assert!(state.screens.is_empty() && state.modal.is_none(), "{key}");
-        let said = state.notice.take().unwrap();
+        let said = state.model.notice.take().unwrap();
         assert!(said.text.contains("shop_web is not listed any more"), "{key}: {}", said.text);
         assert!(said.hint.contains("press the key again"), "{key}: {}", said.hint);
     }
@@ -54,13 +54,13 @@ fn a_selected_group_stays_while_trouble_takes_its_room() {
     state.fleet.cursor = Some(heading.clone());
     let failed = |at: usize| {
         let id = format!("s{}_x{at}-id", at / 10);
-        let mut tasks = state.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
+        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
         (tasks[0].state, tasks[0].error) = (TaskState::Rejected, "No such image: r.example/app:1".into());
         Observation::Tasks { service: id, tasks }
     };
     let storm = (0..30).map(failed).collect();
     observe(&mut state, storm);
-    assert_eq!(state.row().map(FleetRow::id), Some(heading));
+    assert_eq!(state.fleet.row().map(FleetRow::id), Some(heading));
 }
 
 #[test]
@@ -68,12 +68,12 @@ fn the_screen_of_a_removed_service_changes_no_namesake() {
     let mut state = night(120, 40);
     select(&mut state, "shop_web");
     press(&mut state, "enter");
-    let mut namesake = state.world().services["shop_web-id"].clone();
+    let mut namesake = state.model.world().services["shop_web-id"].clone();
     namesake.id = "another-id".into();
     observe(
         &mut state,
         vec![Observation::GoneServices(vec!["shop_web-id".into()]), Observation::SomeServices(vec![namesake])],
     );
     press(&mut state, "d");
-    assert_eq!(state.screens.len(), 1, "no plan: {:?}", state.notice);
+    assert_eq!(state.screens.len(), 1, "no plan: {:?}", state.model.notice);
 }

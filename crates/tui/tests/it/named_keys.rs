@@ -2,14 +2,14 @@
 
 use pinnace_core::finding::Code;
 use pinnace_tui::action::{Action, KeyContext};
-use pinnace_tui::availability::{Unavailable, available};
-use pinnace_tui::state::State;
+use pinnace_tui::app::{State, resolve};
+use pinnace_tui::model::unavailable::Unavailable;
 
 use crate::actions::{carry_out, states};
 use crate::screens::lines_of;
 
 fn bound(state: &State, context: KeyContext, key: &str) -> Option<Action> {
-    let bindings = state.config.keymap.bindings_for(context);
+    let bindings = state.model.config.keymap.bindings_for(context);
     bindings.into_iter().find(|binding| binding.keys.to_string() == key).map(|binding| binding.action)
 }
 
@@ -30,7 +30,7 @@ fn findings_name_keys_that_work_beside_them() {
         for key in named(code.remedy()) {
             let here = bound(&state, KeyContext::Plan, key);
             let elsewhere = bound(&state, KeyContext::Fleet, key);
-            let is_dead = here.is_none_or(|action| available(&state, action) == Err(Unavailable::NotHere));
+            let is_dead = here.is_none_or(|action| resolve(&state, action) == Err(Unavailable::NotHere));
             if is_dead || (elsewhere.is_some() && elsewhere != here) {
                 dead.push(format!("{code}: {key} is {here:?} in a plan"));
             }
@@ -48,10 +48,10 @@ fn a_refusal_names_keys_that_work_and_covers_none() {
             continue;
         }
         let keys = lines_of(&state).pop().unwrap();
-        for action in Action::ALL.iter().copied().filter(|action| available(&state, *action).is_err()) {
+        for action in Action::ALL.iter().copied().filter(|action| resolve(&state, *action).is_err()) {
             let mut after = state.clone();
             carry_out(&mut after, action);
-            let Some(notice) = after.notice.clone() else { continue };
+            let Some(notice) = after.model.notice.clone() else { continue };
             if lines_of(&after).pop().unwrap() != keys {
                 wrong.push(format!("{name}, {action}: the keys are covered"));
             }
@@ -59,7 +59,7 @@ fn a_refusal_names_keys_that_work_and_covers_none() {
                 notice.hint.trim_start_matches("press ").split(" or ").filter_map(|one| one.split_once(" ("))
             {
                 let works = bound(&state, context, key).filter(|other| format!("{})", other.label()) == label);
-                if works.is_none_or(|other| available(&state, other).is_err()) {
+                if works.is_none_or(|other| resolve(&state, other).is_err()) {
                     wrong.push(format!("{name}, {action}: {key} does not {label}"));
                 }
             }

@@ -6,11 +6,10 @@ use pinnace_core::plan::{Goal, NodeAction, SpecEdit};
 use pinnace_core::swarm::{Availability, NodeState, Task, TaskState};
 use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
-use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::dialogs::state::Dialog;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::{Dialog, State};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::selection::Selection;
-use pinnace_tui::state::{Screen, State};
 
 use crate::fixture::{self, One, change, press, six_nodes};
 use crate::scenario::{self, drained_by_ann, on_node, type_text};
@@ -19,7 +18,7 @@ use crate::screens::{lines_of, picture};
 /// Returns the action and the node of the plan on the screen.
 fn planned(state: &State) -> Option<(NodeAction, &str)> {
     match state.screens.last() {
-        Some(Screen::Plan(plan)) => match &plan.goal {
+        Some(OpenScreen::Plan(plan)) => match &plan.goal {
             Goal::Nodes { nodes, action, .. } => Some((*action, nodes[0].as_str())),
             other => panic!("{other:?}"),
         },
@@ -55,7 +54,7 @@ fn a_drained_node_is_offered_to_be_activated_first() {
     assert_eq!(planned(&state), Some((NodeAction::Activate, "wrk-3-id")));
     let mut state = scenario::night(120, 40);
     press(&mut state, "o");
-    let notice = state.notice.as_ref().map(|notice| (notice.text.clone(), notice.hint.clone())).unwrap();
+    let notice = state.model.notice.as_ref().map(|notice| (notice.text.clone(), notice.hint.clone())).unwrap();
     assert!(notice.0.contains("choose a node first") && notice.1.contains("tab"), "{notice:?}");
 }
 
@@ -134,20 +133,20 @@ fn the_keys_of_a_node() {
     ] {
         assert_eq!(context(keys), context_after, "{keys}");
     }
-    let Some(Screen::Service(first)) = opened("enter").screens.pop() else { panic!() };
-    let Some(Screen::Service(second)) = opened("down enter").screens.pop() else { panic!() };
+    let Some(OpenScreen::Service(first)) = opened("enter").screens.pop() else { panic!() };
+    let Some(OpenScreen::Service(second)) = opened("down enter").screens.pop() else { panic!() };
     assert_ne!(first.name, second.name, "the task under the cursor");
     assert!(matches!(opened("o").modal, Some(Dialog::NodeActions(..))));
     let mut state = opened("R");
-    assert!(state.notice.take().unwrap().text.contains("no change of nodes"), "nothing to undo yet");
+    assert!(state.model.notice.take().unwrap().text.contains("no change of nodes"), "nothing to undo yet");
     observe(&mut state, drained_by_ann(Vec::new()));
     press(&mut state, "R");
-    let said = state.notice.take().unwrap().text;
+    let said = state.model.notice.take().unwrap().text;
     assert!(said.contains("of another one: drain wrk-3"), "a key on wrk-1 does not change wrk-3: {said}");
     let mut state = on_node(120, 40, 1);
     observe(&mut state, drained_by_ann(Vec::new()));
     press(&mut state, "enter R");
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert!(matches!(&plan.goal, Goal::Back { group, .. } if group.to_string() == "swarm/nodes"));
 }
 
@@ -184,7 +183,7 @@ fn what_was_taken_back_is_not_offered_again() {
         let mut state = opened(seen);
         assert!(!footer(&state).contains("undo"), "{}", footer(&state));
         press(&mut state, "R");
-        assert!(state.notice.take().unwrap().text.contains("taken back already"));
+        assert!(state.model.notice.take().unwrap().text.contains("taken back already"));
     }
 }
 
@@ -201,7 +200,7 @@ fn no_key_takes_back_a_removal() {
     observe(&mut state, seen);
     press(&mut state, "R");
     assert!(state.screens.is_empty());
-    assert!(state.notice.take().unwrap().text.contains("a removed node does not come back"));
+    assert!(state.model.notice.take().unwrap().text.contains("a removed node does not come back"));
 }
 
 #[test]
@@ -215,7 +214,7 @@ fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
     observe(&mut state, unbegun);
     press(&mut state, "R");
     assert!(state.screens.is_empty(), "the key would activate wrk-3");
-    assert!(state.notice.take().unwrap().text.contains("of another one: drain wrk-3"));
+    assert!(state.model.notice.take().unwrap().text.contains("of another one: drain wrk-3"));
 }
 
 #[test]
@@ -230,7 +229,7 @@ fn an_unfinished_change_of_nodes_is_opened_from_a_node() {
     let text = lines_of(&state).join("\n");
     assert!(text.contains("is unfinished; press h to open it") && text.contains("h open the change"), "{text}");
     press(&mut state, "h");
-    assert!(matches!(state.screens.last(), Some(Screen::Change(_))));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Change(_))));
 }
 
 #[test]
@@ -272,7 +271,7 @@ fn screens_of_nodes() {
 #[test]
 fn the_cursor_stays_on_its_node_when_the_order_changes() {
     let mut state = on_node(120, 40, 5);
-    let under = |state: &State| Selection::of(state).node;
+    let under = |state: &State| state.selection().node;
     let before = under(&state);
     let mut nodes = six_nodes();
     let drained = nodes.iter_mut().find(|node| Some(&node.id) == before.as_ref()).unwrap();

@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use pinnace_core::swarm::GroupKey;
-use pinnace_tui::dialogs::state::Dialog;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::screens::fleet::rows::{FleetRow, FleetRowId};
-use pinnace_tui::state::{Screen, State};
 
 use crate::fixture::{self, console, press};
 use crate::scenario;
@@ -32,25 +32,25 @@ fn enter_goes_to_what_was_found() {
     let mut state = night();
     assert_eq!(search(&mut state, "svc09web"), "svc09_web");
     press(&mut state, "enter");
-    assert!(matches!(state.screens.last(), Some(Screen::Service(screen)) if screen.name == "svc09_web"));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "svc09_web"));
     press(&mut state, "esc");
     let service = || Some(FleetRowId::Service("svc09_web-id".to_owned()));
-    assert_eq!(state.row().map(FleetRow::id), service(), "the next key is about the service that was shown");
+    assert_eq!(state.fleet.row().map(FleetRow::id), service(), "the next key is about the service that was shown");
     press(&mut state, "/ q u e u e enter");
     search(&mut state, "svc09web");
     press(&mut state, "enter esc");
-    assert_eq!(state.row().map(FleetRow::id), service(), "the filter would hide it");
+    assert_eq!(state.fleet.row().map(FleetRow::id), service(), "the filter would hide it");
     assert_eq!(search(&mut state, "wrk-3"), "wrk-3");
     press(&mut state, "enter");
-    assert!(matches!(state.screens.last(), Some(Screen::Node(screen)) if screen.name == "wrk-3"));
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Node(screen)) if screen.watched.name == "wrk-3"));
     assert_eq!(search(&mut state, "stack svc05"), "svc05");
     press(&mut state, "enter");
     let group = GroupKey::parse("stack/svc05").unwrap();
-    assert_eq!(state.row().map(FleetRow::id), Some(FleetRowId::Group(group)));
+    assert_eq!(state.fleet.row().map(FleetRow::id), Some(FleetRowId::Group(group)));
     assert!(state.screens.is_empty());
     assert_eq!(search(&mut state, "staging"), "staging");
     press(&mut state, "enter");
-    assert_eq!(state.cluster().name, "staging");
+    assert_eq!(state.model.cluster().name, "staging");
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn a_group_behind_a_filter_is_found() {
     search(&mut state, "stack svc05");
     press(&mut state, "enter");
     let group = GroupKey::parse("stack/svc05").unwrap();
-    assert_eq!(state.row().map(FleetRow::id), Some(FleetRowId::Group(group)));
+    assert_eq!(state.fleet.row().map(FleetRow::id), Some(FleetRowId::Group(group)));
 }
 
 #[test]
@@ -68,13 +68,13 @@ fn changes_are_found_by_their_reason_and_findings_by_their_text() {
     let mut state = night();
     assert!(search(&mut state, "inc-4711").contains("storefront"));
     press(&mut state, "enter");
-    let Some(Screen::History(screen)) = state.screens.last() else { panic!("{:?}", state.screens) };
+    let Some(OpenScreen::History(screen)) = state.screens.last() else { panic!("{:?}", state.screens) };
     assert_eq!(screen.open.len(), 1, "with its units");
     press(&mut state, "esc");
     assert!(search(&mut state, "no digest 16-2026").contains("no digest"));
     press(&mut state, "enter");
-    assert!(matches!(state.screens.last(), Some(Screen::Service(screen)) if screen.name == "shop_db"));
-    let notice = state.notice.clone().unwrap();
+    assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "shop_db"));
+    let notice = state.model.notice.clone().unwrap();
     assert!(notice.text.contains("no digest") && notice.hint.contains("pin it"), "{notice:?}");
 }
 
@@ -85,11 +85,13 @@ fn what_vanished_meanwhile_is_not_opened() {
     let seen = fixture::seen(fixture::bad_night(3), fixture::six_nodes(), Vec::new());
     crate::scenario::send(
         &mut state,
-        pinnace_tui::msg::Msg::Observed { cluster: pinnace_tui::clusters::ClusterId::FIRST, seen },
+        pinnace_tui::msg::Msg::Observed { cluster: pinnace_tui::model::clusters::ClusterId::FIRST, seen },
     );
     assert!(lines_of(&state).join("\n").contains("no longer exists"));
     press(&mut state, "enter");
-    assert!(state.screens.is_empty() && state.notice.as_ref().is_some_and(|one| one.text == "it no longer exists"));
+    assert!(
+        state.screens.is_empty() && state.model.notice.as_ref().is_some_and(|one| one.text == "it no longer exists")
+    );
 }
 
 #[test]
@@ -114,7 +116,7 @@ fn an_unfinished_change_is_found_by_what_people_call_it() {
         press(&mut state, "q");
         search(&mut state, word);
         press(&mut state, "enter");
-        assert!(matches!(state.screens.last(), Some(Screen::Change(_))), "{word}: {:?}", state.screens.last());
+        assert!(matches!(state.screens.last(), Some(OpenScreen::Change(_))), "{word}: {:?}", state.screens.last());
     }
 }
 

@@ -1,8 +1,8 @@
 //! The placement tab: why a task is pending, node by node.
 
 use pinnace_core::swarm::{Availability, HostModePort, Node, Role, TaskState};
+use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::msg::Effect;
-use pinnace_tui::state::{Dialog, State};
 use serde_json::json;
 
 use crate::fixture::{One, console, node, press, seen};

@@ -1,16 +1,18 @@
 //! Tests of a plan's options by keys: credentials, start-first, the reason, saving to a file; and of redeploys.
 
+use pinnace_core::admission::Freshness;
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::plan::CredentialOrigin;
 use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
 use pinnace_core::plan::{Goal, RedeployImage, SavedPlan, Scope};
 use pinnace_core::registry::{Fact, FactSource, FactUpdate};
 use pinnace_core::swarm::GroupKey;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::screens::plan::state::{AcknowledgementState, Freshness, PlanState};
-use pinnace_tui::state::{Screen, State};
+use pinnace_tui::screens::plan::{AcknowledgementState, PlanState};
 
 use crate::fixture::{NOW, PG, pinned, press};
 use crate::scenario::{self, found, send, type_text};
@@ -18,7 +20,7 @@ use crate::screens::lines_of;
 
 fn shown(state: &State) -> &PlanState {
     match state.screens.last() {
-        Some(Screen::Plan(plan)) => plan,
+        Some(OpenScreen::Plan(plan)) => plan,
         other => unreachable!("{other:?}"),
     }
 }
@@ -60,7 +62,7 @@ fn a_unit_at_the_end_of_the_order_says_why_it_does_not_move() {
     for (keys, expected) in [("g g shift-up", "it is the first unit already"), ("} } }", "it is the last unit already")]
     {
         press(&mut state, keys);
-        let said = state.notice.take().map(|notice| notice.text).unwrap_or_default();
+        let said = state.model.notice.take().map(|notice| notice.text).unwrap_or_default();
         assert!(said.ends_with(expected), "{keys}: {said}");
     }
 }
@@ -103,7 +105,11 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
         },
     );
     assert!(press(&mut state, "W").is_empty());
-    assert!(state.notice.as_ref().unwrap().text.contains("incomplete or out of date"), "{:?}", state.notice);
+    assert!(
+        state.model.notice.as_ref().unwrap().text.contains("incomplete or out of date"),
+        "{:?}",
+        state.model.notice
+    );
 }
 
 #[test]
@@ -126,7 +132,7 @@ fn tasks_start_anew_by_a_key_and_by_the_tags_new_image_with_another() {
 #[test]
 fn warnings_below_the_screen_are_shown_before_they_are_acknowledged() {
     let mut state = scenario::plan(80, 24);
-    let Some(Screen::Plan(plan)) = state.screens.last_mut() else { unreachable!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last_mut() else { unreachable!() };
     let findings = &mut plan.shown.plan.findings;
     let warning = Finding::new(Severity::Warning, Code::RolesUnknown, "n1", "a warning");
     findings.extend((0..30).map(|at| Finding { message: format!("warning number {at}"), ..warning.clone() }));

@@ -2,12 +2,13 @@
 
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::plan::PlanKind;
+use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
-use pinnace_tui::dialogs::state::{ActionToConfirm, Dialog, FooterInputPurpose};
+use pinnace_tui::app::{Dialog, State};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::state::{State, WriteProtection};
+use pinnace_tui::prompts::{ActionToConfirm, FooterInputPurpose};
 
 use crate::fixture::press;
 use crate::scenario::{self, send, type_text};
@@ -15,7 +16,7 @@ use crate::scenario::{self, send, type_text};
 /// Returns an unfinished change of another operator on a protected cluster.
 fn left() -> State {
     let mut state = scenario::left(120, 40);
-    state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
+    state.model.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     state
 }
 
@@ -32,12 +33,16 @@ fn resuming_wants_a_reason_and_the_name_of_the_cluster() {
     for (key, order) in [("C", OperatorCommand::Continue), ("K", OperatorCommand::KeepAsIs)] {
         let mut state = left();
         assert_eq!(resumed(&press(&mut state, key)), None);
-        assert!(state.notice.as_ref().unwrap().text.contains("a change needs a reason"), "{:?}", state.notice);
+        assert!(
+            state.model.notice.as_ref().unwrap().text.contains("a change needs a reason"),
+            "{:?}",
+            state.model.notice
+        );
         type_text(&mut state, "the rest");
         assert_eq!(resumed(&press(&mut state, "enter")), None);
         type_text(&mut state, "another");
         assert_eq!(resumed(&press(&mut state, "enter")), None);
-        assert!(state.notice.as_ref().unwrap().text.contains("the name of this cluster is prod-eu"));
+        assert!(state.model.notice.as_ref().unwrap().text.contains("the name of this cluster is prod-eu"));
         type_text(&mut state, "prod-eu");
         assert_eq!(resumed(&press(&mut state, "enter")), None, "the question says what it does");
         assert_eq!(resumed(&press(&mut state, "enter")), Some((order, "the rest")));
@@ -54,7 +59,7 @@ fn rolling_back_to_what_ran_wants_neither() {
 fn undoing_a_rollback_wants_both() {
     let mut state = left();
     let group = GroupKey::parse("database/storefront").unwrap();
-    let entry = state.clusters[ClusterId::FIRST].world.history(&group).unfinished().unwrap().clone();
+    let entry = state.model.clusters[ClusterId::FIRST].world.history(&group).unfinished().unwrap().clone();
     let (change, mut record) = (entry.slot.change, entry.record.unwrap());
     record.plan.kind = PlanKind::Rollback;
     let seen = vec![Observation::Record { change, record: Some(Box::new(record)) }];

@@ -1,10 +1,12 @@
 //! Tests that nothing is confirmed unseen: a plan and a question take their key once the operator could read them.
 
+use pinnace_core::settings::WriteProtection;
 use pinnace_core::time::Time;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::state::{Screen, State, WriteProtection};
-use pinnace_tui::update::update;
 
 use crate::drawing::{draw_now, lines};
 use crate::scenario::{back, pass, scaled};
@@ -13,14 +15,14 @@ use crate::scenario::{back, pass, scaled};
 fn type_at(state: &mut State, gap: i64, keys: &str) -> usize {
     let mut effects = Vec::new();
     for key in keys.split_whitespace() {
-        let at = Time(state.now.0 + gap);
+        let at = Time(state.model.now.0 + gap);
         effects.extend(update(state, ArrivedMsg { at, msg: Msg::Key(key.parse().unwrap()) }));
     }
     effects.iter().filter(|effect| matches!(effect, Effect::Execute { .. })).count()
 }
 
 fn text(state: &State) -> String {
-    lines(&draw_now(state, (120, 40), &state.config.theme)).join("\n")
+    lines(&draw_now(state, (120, 40), &state.model.config.theme)).join("\n")
 }
 
 #[test]
@@ -31,7 +33,7 @@ fn a_word_typed_into_the_fleet_applies_no_plan() {
         assert_eq!(type_at(&mut state, gap, "d a t a b a s e"), 0, "{gap} ms");
         let mut state = scaled(120, 40, "shop_web", "+");
         assert_eq!(type_at(&mut state, gap, "a t a b a a"), 0, "{gap} ms");
-        let said = state.notice.as_ref().map(|notice| (notice.text.as_str(), notice.hint.as_str()));
+        let said = state.model.notice.as_ref().map(|notice| (notice.text.as_str(), notice.hint.as_str()));
         let expected = ("apply: shown just now, so not confirmed yet", "read it, then press a again");
         assert_eq!(said, Some(expected));
         assert!(!text(&state).contains("a apply"), "{}", text(&state));
@@ -46,7 +48,7 @@ fn a_plan_that_changed_must_be_read_again() {
     let mut state = scaled(120, 40, "shop_web", "+");
     pass(&mut state, 500);
     assert_eq!(type_at(&mut state, 0, "+ a"), 0);
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!("{}", text(&state)) };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", text(&state)) };
     assert!(plan.shown.plan.active().count() == 1);
     pass(&mut state, 500);
     assert_eq!(type_at(&mut state, 0, "i esc a"), 1, "a look at something else does not count");
@@ -55,7 +57,7 @@ fn a_plan_that_changed_must_be_read_again() {
 #[test]
 fn a_question_takes_no_answer_that_was_meant_for_something_else() {
     let mut state = back(120, 40);
-    state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
+    state.model.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     pass(&mut state, 500);
     assert_eq!(type_at(&mut state, 30, "a enter"), 0);
     assert!(state.modal.is_some() && !text(&state).contains("enter apply"), "{}", text(&state));

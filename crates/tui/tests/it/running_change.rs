@@ -1,6 +1,15 @@
 //! Tests of keys and effects, from pins to a plan and a change, with the answers to its questions.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_core::admission::Freshness;
+use pinnace_core::settings::WriteProtection;
+use pinnace_tui::action::KeyContext;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::{TickRate, pace};
+use pinnace_tui::model::changes::{ChangeStage, StopRequest};
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{Effect, Msg};
+use pinnace_tui::screens::fleet::rows::FleetRowId;
 use std::collections::BTreeSet;
 
 use pinnace_core::change::{ChangeEventKind, OnFailure, OperatorCommand, Question, TaskLine};
@@ -11,13 +20,6 @@ use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode, TaskState, UntouchedHash};
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
-use pinnace_tui::action::KeyContext;
-use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::screens::change::state::{ChangeStage, StopRequest};
-use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::screens::plan::state::Freshness;
-use pinnace_tui::state::{Screen, State, WriteProtection};
-use pinnace_tui::update::{TickRate, pace};
 
 use crate::fixture::{One, PG, bad_night, change, pinned, press};
 use crate::scenario::{self, CHANGE, GOOD, WRONG, event, found, missing, pass, pin, send, type_text};
@@ -43,7 +45,7 @@ fn orders(effects: &[Effect]) -> Vec<OperatorCommand> {
 
 fn text(state: &State) -> String {
     match state.screens.last() {
-        Some(Screen::Pins(pins)) => pins.text.as_ref().unwrap().editor.text(),
+        Some(OpenScreen::Pins(pins)) => pins.text.as_ref().unwrap().editor.text(),
         other => panic!("{other:?}"),
     }
 }
@@ -58,7 +60,7 @@ fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
         node: node.into(),
         state: "running".into(),
         error: String::new(),
-        since: Some(Time(state.now.0 - 3 * 86_400_000)),
+        since: Some(Time(state.model.now.0 - 3 * 86_400_000)),
         fresh: true,
     };
     let (tasks, update, waits) = (vec![task("wrk-1"), task("wrk-2")], String::new(), String::new());
@@ -78,7 +80,7 @@ fn pins_open_on_the_member_ready_to_type() {
     assert!(effects.contains(&Effect::LoadDraft { cluster: ClusterId::FIRST, group: group() }), "{effects:?}");
     scenario::no_draft(&mut state);
     assert_eq!(state.context(), KeyContext::Editor);
-    let Some(Screen::Pins(pins)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Pins(pins)) = state.screens.last() else { panic!() };
     let read = pins.text.as_ref().unwrap();
     let (line, _) = read.editor.cursor();
     assert!(read.editor.lines()[line - 1].starts_with("[node.n1]"), "{:?}", read.editor.lines());
@@ -129,7 +131,7 @@ fn a_late_answer_for_a_text_that_has_changed_is_on_no_other_line() {
     assert!(!changed.contains(&format!("{WRONG}\"")), "{changed}");
     missing(&mut state, WRONG);
     let found = |state: &State| match state.screens.last() {
-        Some(Screen::Pins(pins)) => {
+        Some(OpenScreen::Pins(pins)) => {
             let placed = &pins.text.as_ref().unwrap().placed;
             placed.iter().filter(|placed| placed.finding.is(Code::NotFound)).count()
         }
@@ -190,7 +192,7 @@ fn a_draft_keeps_the_pins_that_others_put_in_force_meanwhile() {
 #[test]
 fn pins_become_a_plan_a_change_and_are_in_force() {
     let mut state = scenario::plan(120, 40);
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert_eq!(plan.fresh, Freshness::UpToDate);
     let shown = plan.shown.plan.clone();
     assert_eq!(shown.active().count(), 1);
@@ -207,7 +209,7 @@ fn pins_become_a_plan_a_change_and_are_in_force() {
     assert_eq!((state.screens.len(), state.context()), (1, KeyContext::Change));
     send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: shown.id, change: CHANGE.into() });
     assert_eq!(
-        state.clusters[ClusterId::FIRST].local_changes[0].stage,
+        state.model.clusters[ClusterId::FIRST].local_changes[0].stage,
         ChangeStage::Running { change: CHANGE.into(), stop: StopRequest::No }
     );
     assert_eq!(pace(&state), TickRate::Seconds);
@@ -299,7 +301,7 @@ fn edited(state: &State, edit: impl FnOnce(&mut Service), task: Option<(TaskStat
     let one = One { tasks: Vec::new(), ..one };
     let one = one.with(|one| {
         edit(&mut one.service);
-        one.service.updated = Some(state.now);
+        one.service.updated = Some(state.model.now);
     });
     let one = task.into_iter().fold(one, |one, (word, error)| one.task("mgr-3", word, 1, error));
     let (service, tasks) = (one.service.id.clone(), one.tasks);
@@ -440,7 +442,7 @@ fn an_outcome_is_told_once_and_only_where_it_was_not_seen() {
     let end = ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() };
     let over = |state: &mut State| {
         send(state, Msg::ChangeEnded { cluster: ClusterId::FIRST, change: CHANGE.into(), text: "done".into() });
-        state.notice.as_ref().map(|notice| notice.text.clone())
+        state.model.notice.as_ref().map(|notice| notice.text.clone())
     };
     let mut state = scenario::working(120, 40);
     event(&mut state, end.clone());
@@ -449,7 +451,7 @@ fn an_outcome_is_told_once_and_only_where_it_was_not_seen() {
     let mut state = scenario::working(120, 40);
     press(&mut state, "esc");
     event(&mut state, end);
-    assert_eq!(state.notice.as_ref().unwrap().text, "the change of storefront ended: done");
+    assert_eq!(state.model.notice.as_ref().unwrap().text, "the change of storefront ended: done");
     press(&mut state, "j");
     assert_eq!(over(&mut state), None, "once");
 }
@@ -467,14 +469,14 @@ fn a_change_left_open_is_offered_by_images_and_taken_over() {
     let (order, plan) = resumed.unwrap();
     assert_eq!(order, OperatorCommand::RollBack);
     assert_eq!(
-        state.clusters[ClusterId::FIRST].local_changes[0].stage,
+        state.model.clusters[ClusterId::FIRST].local_changes[0].stage,
         ChangeStage::TakingOver { change: "0199aa01-78351f60".into() }
     );
     send(
         &mut state,
         Msg::ChangeRefused { cluster: ClusterId::FIRST, plan, why: "somebody was first".into(), hint: "look".into() },
     );
-    assert!(state.notice.as_ref().unwrap().text.contains("somebody was first"), "{:?}", state.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("somebody was first"), "{:?}", state.model.notice);
     let again = press(&mut state, "R enter");
     assert!(
         again.iter().any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.takeover().is_some())),
@@ -506,7 +508,7 @@ fn a_finished_unit_that_was_reversed_is_named_before_its_change_is_resumed() {
     let one = bad_night(0).into_iter().find(|one| one.service.name == "storefront-n1-host-1").unwrap();
     let mut service = one.service;
     service.places.image = pinned(PG, '1');
-    service.updated = Some(state.now);
+    service.updated = Some(state.model.now);
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
     let screen = lines_of(&state).join("\n");
     let note = "n1 on mgr-2 has 17.9-spock5.0.6-standard-2@1f2e again: its update was reversed.";
@@ -516,12 +518,12 @@ fn a_finished_unit_that_was_reversed_is_named_before_its_change_is_resumed() {
 #[test]
 fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     let mut state = scenario::plan(120, 40);
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     let before = plan.shown.clone();
     let mut service = bad_night(0).remove(0).service;
     service.places.image = pinned(WRONG, '9');
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen: vec![Observation::SomeServices(vec![service])] });
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert_eq!(plan.shown, before, "the plan on screen never changes by itself");
     assert_eq!(plan.fresh, Freshness::Stale("storefront-n1-host-2 runs 18.3-spock5.0.6-standard-2 now".into()));
     let effects = press(&mut state, "a");
@@ -529,13 +531,13 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     press(&mut state, "ctrl-r");
     found(&mut state, GOOD, '1');
     let effects = press(&mut state, "a");
-    assert!(effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })), "{:?}", state.notice);
+    assert!(effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })), "{:?}", state.model.notice);
 }
 
 #[test]
 fn rollback_asks_for_what_the_cursor_is_on() {
     let goal = |state: &State| match state.screens.last() {
-        Some(Screen::Plan(plan)) => plan.goal.clone(),
+        Some(OpenScreen::Plan(plan)) => plan.goal.clone(),
         other => panic!("{other:?}"),
     };
     let mut state = scenario::night(120, 40);
@@ -557,15 +559,15 @@ fn rollback_asks_for_what_the_cursor_is_on() {
 fn a_protected_cluster_wants_a_reason_and_its_name() {
     let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::plan(120, 40);
-    state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
-    let name = state.clusters[ClusterId::FIRST].name.clone();
+    state.model.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
+    let name = state.model.clusters[ClusterId::FIRST].name.clone();
     assert!(!applied(&press(&mut state, "a")));
-    assert!(state.notice.as_ref().unwrap().text.contains("a change needs a reason"));
+    assert!(state.model.notice.as_ref().unwrap().text.contains("a change needs a reason"));
     scenario::type_text(&mut state, "CVE-2026-1");
     assert!(!applied(&press(&mut state, "enter")));
     scenario::type_text(&mut state, "another");
     assert!(!applied(&press(&mut state, "enter")));
-    assert!(state.notice.as_ref().unwrap().text.contains(&format!("the name of this cluster is {name}")));
+    assert!(state.model.notice.as_ref().unwrap().text.contains(&format!("the name of this cluster is {name}")));
     scenario::type_text(&mut state, &name);
     let effects = press(&mut state, "enter");
     let why = effects
@@ -578,7 +580,7 @@ fn a_protected_cluster_wants_a_reason_and_its_name() {
 fn a_protected_cluster_returns_to_what_ran_without_typing() {
     let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::back(120, 40);
-    state.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
+    state.model.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     assert!(!applied(&press(&mut state, "a")));
     assert!(applied(&press(&mut state, "enter")));
 }
@@ -587,16 +589,16 @@ fn a_protected_cluster_returns_to_what_ran_without_typing() {
 fn a_read_only_cluster_applies_nothing() {
     let applied = |effects: &[Effect]| effects.iter().any(|effect| matches!(effect, Effect::Execute { .. }));
     let mut state = scenario::plan(120, 40);
-    state.clusters[ClusterId::FIRST].guard = WriteProtection::ReadOnly;
+    state.model.clusters[ClusterId::FIRST].guard = WriteProtection::ReadOnly;
     assert!(!applied(&press(&mut state, "a")));
-    assert_eq!(state.notice.unwrap().text, "apply: this cluster is read-only here");
+    assert_eq!(state.model.notice.unwrap().text, "apply: this cluster is read-only here");
 }
 
 /// Returns the copied permanent fix, and the notice about it.
 fn copied_fix(state: &mut State) -> Option<(serde_json::Value, String)> {
     let effects = press(state, "Y");
     let copied = effects.iter().find_map(|effect| if let Effect::Copy(text) = effect { Some(text) } else { None });
-    let said = state.notice.as_ref().unwrap().text.clone();
+    let said = state.model.notice.as_ref().unwrap().text.clone();
     copied.map(|text| (serde_json::from_str(text).unwrap(), said))
 }
 
@@ -605,7 +607,7 @@ fn the_permanent_fix_is_copied_wherever_it_is_to_be_had() {
     let mut state = scenario::night(120, 40);
     assert_eq!(copied_fix(&mut state), None);
     assert_eq!(
-        state.notice.as_ref().unwrap().text,
+        state.model.notice.as_ref().unwrap().text,
         "permanent fix: no image is pinned here: nothing to make permanent"
     );
     // The edited pins, a plan, and the change that applies it.
@@ -618,7 +620,11 @@ fn the_permanent_fix_is_copied_wherever_it_is_to_be_had() {
         "nodes": [{ "name": "n1", "orchestrator_opts": image }] });
     let said = "sent to the terminal's clipboard: the permanent fix for pgEdge's API: n1".to_owned();
     assert_eq!(copied_fix(&mut state), Some((wanted.clone(), said.clone())));
-    assert!(state.notice.as_ref().unwrap().hint.contains("replace all of the database's"), "{:?}", state.notice);
+    assert!(
+        state.model.notice.as_ref().unwrap().hint.contains("replace all of the database's"),
+        "{:?}",
+        state.model.notice
+    );
     for tell in [scenario::plan, scenario::working, scenario::done] {
         let mut state = tell(120, 40);
         assert_eq!(copied_fix(&mut state), Some((wanted.clone(), said.clone())));
@@ -653,10 +659,10 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
     let mut effects = send(&mut state, Msg::Paste(SPEC.into()));
     let wanted = "# Image pins of database \"storefront\", imported from pgEdge's spec.\npostgres_version = \"17.9\"\nspock_version = \"5\"\nimage = \"ghcr.io/pgedge/pgedge-postgres:my-custom-image\"\n\n[node.n2]\nimage = \"manifest\"\n";
     assert_eq!(text(&state), wanted);
-    let notice = state.notice.clone().unwrap();
+    let notice = state.model.notice.clone().unwrap();
     assert_eq!(notice.text, "imported from pgEdge's spec: the images of the database, n2, and versions");
     assert_eq!(notice.hint, "press ctrl-z to undo it; press m for 2 findings");
-    let told: Vec<_> = state.messages.iter().map(|notice| notice.text.as_str()).collect();
+    let told: Vec<_> = state.model.messages.iter().map(|notice| notice.text.as_str()).collect();
     assert!(
         told.iter().any(|text| text.contains("not imported, because pins only set images: database_users")),
         "{told:?}"
@@ -667,14 +673,18 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
         effects.contains(&Effect::SaveDraft { cluster: ClusterId::FIRST, group: group(), text: wanted.into() }),
         "{effects:?}"
     );
-    assert!(!format!("{effects:?}{:?}", state.messages).contains("hunter2"));
+    assert!(!format!("{effects:?}{:?}", state.model.messages).contains("hunter2"));
     press(&mut state, "ctrl-z ctrl-z");
     assert_eq!(text(&state), before);
     // Text that is no spec is not inserted, so none of it gets into a draft.
     for pasted in ["{ \"password\": \"hunter2\" }", "{ \"nodes\": [ \"hunter2\""] {
         let effects = send(&mut state, Msg::Paste(pasted.into()));
         assert!(!format!("{effects:?}").contains("hunter2") && text(&state) == before, "{effects:?}");
-        assert!(state.notice.as_ref().unwrap().text.starts_with("not pasted: it is not "), "{:?}", state.notice);
+        assert!(
+            state.model.notice.as_ref().unwrap().text.starts_with("not pasted: it is not "),
+            "{:?}",
+            state.model.notice
+        );
     }
     send(&mut state, Msg::Paste("{ not json".into()));
     assert!(text(&state).contains("{ not json"), "any other text is put in");
@@ -693,7 +703,7 @@ fn a_second_plan_of_a_tag_asks_registry_and_engine_again() {
             assert!(wants.contains(&want), "{want:?} in {wants:?}");
         }
     }
-    let Some(Screen::Plan(plan)) = state.screens.last() else { panic!() };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!() };
     assert_eq!(plan.fresh, Freshness::UpToDate);
 }
 
@@ -707,7 +717,7 @@ fn a_task_that_the_update_never_reached_is_not_called_new() {
         node: "mgr-2".into(),
         state: "running".into(),
         error: String::new(),
-        since: Some(Time(state.now.0 - hours * 3_600_000)),
+        since: Some(Time(state.model.now.0 - hours * 3_600_000)),
         fresh: true,
     };
     let tasks = vec![task(1, 0), task(2, 48)];

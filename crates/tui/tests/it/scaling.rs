@@ -4,10 +4,11 @@ use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use pinnace_core::swarm::{ServiceMode, Task, TaskState};
 use pinnace_core::world::Observation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
-use pinnace_tui::screens::plan::state::PlanState;
-use pinnace_tui::state::{Screen, State};
+use pinnace_tui::screens::plan::PlanState;
 
 use crate::fixture::{change, press};
 use crate::scenario::{self, scaled, send, type_text};
@@ -15,7 +16,7 @@ use crate::screens::{lines_of, picture};
 
 fn plan(state: &State) -> &PlanState {
     match state.screens.last() {
-        Some(Screen::Plan(plan)) => plan,
+        Some(OpenScreen::Plan(plan)) => plan,
         other => panic!("{other:?}"),
     }
 }
@@ -27,7 +28,7 @@ fn target(state: &State, service: &str) -> ReplicaTarget {
 
 /// Changes a service as the swarm would report it.
 fn report(state: &mut State, service: &str, change: impl Fn(&mut pinnace_core::swarm::Service)) {
-    let mut service = state.clusters[ClusterId::FIRST].world.services[&format!("{service}-id")].clone();
+    let mut service = state.model.clusters[ClusterId::FIRST].world.services[&format!("{service}-id")].clone();
     change(&mut service);
     let seen = vec![Observation::SomeServices(vec![service])];
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
@@ -53,7 +54,11 @@ fn a_number_is_typed_and_checked() {
     let mut state = scaled(120, 40, "shop_web", "#");
     type_text(&mut state, "many");
     press(&mut state, "enter");
-    assert!(state.notice.as_ref().unwrap().text.contains("`many` is not a number of replicas"), "{:?}", state.notice);
+    assert!(
+        state.model.notice.as_ref().unwrap().text.contains("`many` is not a number of replicas"),
+        "{:?}",
+        state.model.notice
+    );
     assert!(state.screens.is_empty() && state.modal.is_some(), "the text stays");
     press(&mut state, "ctrl-u 2 enter");
     assert_eq!(target(&state, "shop_web"), ReplicaTarget::Count(2));
@@ -66,9 +71,9 @@ fn a_number_is_typed_and_checked() {
 fn a_typed_difference_counts_from_the_number_on_the_screen() {
     let mut state = scaled(120, 40, "shop_web", "# - 6 enter");
     assert!(
-        state.notice.as_ref().unwrap().text.contains("cannot remove 6 of its replicas: it has 5"),
+        state.model.notice.as_ref().unwrap().text.contains("cannot remove 6 of its replicas: it has 5"),
         "{:?}",
-        state.notice
+        state.model.notice
     );
     assert!(state.screens.is_empty() && state.modal.is_some(), "the text stays");
     press(&mut state, "ctrl-u + 2 enter");
@@ -82,14 +87,18 @@ fn a_stopped_service_starts_and_what_has_no_number_says_so() {
     let mut state = scaled(120, 40, "shop_web", "");
     report(&mut state, "shop_web", |service| service.mode = ServiceMode::Replicated(0));
     press(&mut state, "-");
-    assert!(state.notice.as_ref().unwrap().text.contains("stopped already"), "{:?}", state.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("stopped already"), "{:?}", state.model.notice);
     press(&mut state, "+");
     assert_eq!(target(&state, "shop_web"), ReplicaTarget::Start);
     press(&mut state, "esc");
     report(&mut state, "shop_web", |service| service.mode = ServiceMode::Global);
     for key in ["+", "-", "#"] {
         press(&mut state, key);
-        assert!(state.notice.as_ref().unwrap().text.contains("one task on each of its nodes"), "{:?}", state.notice);
+        assert!(
+            state.model.notice.as_ref().unwrap().text.contains("one task on each of its nodes"),
+            "{:?}",
+            state.model.notice
+        );
     }
     assert!(state.screens.is_empty() && state.modal.is_none());
 }
@@ -98,7 +107,7 @@ fn a_stopped_service_starts_and_what_has_no_number_says_so() {
 fn the_permanent_fix_has_the_number() {
     let mut state = scaled(120, 40, "shop_web", "+");
     let effects = press(&mut state, "Y");
-    assert!(format!("{:?}", state.notice).contains("for the stack file: web"), "{:?}", state.notice);
+    assert!(format!("{:?}", state.model.notice).contains("for the stack file: web"), "{:?}", state.model.notice);
     assert!(!effects.is_empty());
     let mut state = scaled(120, 40, "storefront-n2-host-3", "-");
     assert!(press(&mut state, "Y").is_empty(), "the database's spec has no such number");
@@ -118,7 +127,7 @@ fn screens_of_scaling() {
 #[test]
 fn a_task_that_a_change_starts_is_in_one_state() {
     let mut state = scenario::scaling(120, 40);
-    let mut tasks = state.clusters[ClusterId::FIRST].world.tasks("shop_web-id").to_vec();
+    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks("shop_web-id").to_vec();
     tasks.push(Task { id: "new".into(), slot: Some(6), state: TaskState::Pending, ..tasks[0].clone() });
     let seen = vec![Observation::Tasks { service: "shop_web-id".into(), tasks }];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
@@ -135,7 +144,7 @@ fn a_number_is_never_for_the_service_that_took_the_place() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     press(&mut state, "enter");
     assert!(state.screens.is_empty() && state.modal.is_none());
-    assert!(state.notice.as_ref().unwrap().text.contains("changed meanwhile"), "{:?}", state.notice);
+    assert!(state.model.notice.as_ref().unwrap().text.contains("changed meanwhile"), "{:?}", state.model.notice);
 }
 
 #[test]
@@ -154,5 +163,5 @@ fn without_an_older_image_a_rollback_names_the_way_to_undo_the_scaling() {
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     press(&mut state, "R");
     assert!(state.screens.is_empty(), "no plan opens");
-    assert!(format!("{:?}", state.notice).contains("press `h`, then `R` there"), "{:?}", state.notice);
+    assert!(format!("{:?}", state.model.notice).contains("press `h`, then `R` there"), "{:?}", state.model.notice);
 }

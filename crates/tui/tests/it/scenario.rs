@@ -1,6 +1,11 @@
 //! A scenario in steps, from a failing service to a completed change; each function stops at one step.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
+use pinnace_tui::screens::fleet::rows::FleetRowId;
 use std::sync::Arc;
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind, Question, TaskLine, UnitStep};
@@ -14,10 +19,6 @@ use pinnace_core::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOr
 use pinnace_core::swarm::{GroupKey, Task, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
-use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
-use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::update;
 
 use crate::fixture::{NOW, One, PG, bad_night, change, console, pinned, press, seen, six_nodes};
 
@@ -27,12 +28,12 @@ pub const CHANGE: &str = "0199c0de-7000-7000-8000-000000000001";
 
 /// Sends a message at the current time.
 pub fn send(state: &mut State, msg: Msg) -> Vec<Effect> {
-    update(state, ArrivedMsg { at: state.now, msg })
+    update(state, ArrivedMsg { at: state.model.now, msg })
 }
 
 /// Advances the time, and sends a tick.
 pub fn pass(state: &mut State, milliseconds: i64) -> Vec<Effect> {
-    let at = Time(state.now.0 + milliseconds);
+    let at = Time(state.model.now.0 + milliseconds);
     update(state, ArrivedMsg { at, msg: Msg::Tick })
 }
 
@@ -79,7 +80,7 @@ pub fn resolved(reference: &str, via: FactSource) -> Fact<ResolvedImage> {
 
 /// Answers that the registry has the images that the plan on the screen asks for.
 fn answer_plan(state: &mut State) {
-    let Some(Screen::Plan(plan)) = state.screens.last() else { return };
+    let Some(OpenScreen::Plan(plan)) = state.screens.last() else { return };
     for want in plan.shown.wants.clone() {
         if let FactQuery::Image(reference) = want {
             let fact = resolved(&reference, FactSource::Registry);
@@ -123,7 +124,7 @@ pub fn versions() -> Fact<Arc<VersionManifest>> {
 
 /// Answers that the registry does not have this image.
 pub fn missing(state: &mut State, reference: &str) -> Vec<Effect> {
-    let fact = Fact::Failed { why: LookupError::NotFound, at: state.now };
+    let fact = Fact::Failed { why: LookupError::NotFound, at: state.model.now };
     let mut effects = learned(state, FactUpdate::Image(reference.into(), fact));
     effects.extend(learned(state, FactUpdate::Versions(versions())));
     effects
@@ -216,7 +217,7 @@ pub fn scaling(width: u16, height: u16) -> State {
         node: node.into(),
         state: word.into(),
         error: error.into(),
-        since: Some(Time(state.now.0 - if fresh { 0 } else { 7_200_000 })),
+        since: Some(Time(state.model.now.0 - if fresh { 0 } else { 7_200_000 })),
         fresh,
     };
     let why = "no suitable node (insufficient resources on 4 nodes; 2 nodes not available for new tasks)";
@@ -298,7 +299,7 @@ fn draining(width: u16, height: u16) -> State {
         node: node.into(),
         state: word.into(),
         error: String::new(),
-        since: Some(state.now),
+        since: Some(state.model.now),
         fresh,
     };
     let tasks = vec![task("svc00_api", "running", "wrk-1", false), task("svc00_web", "preparing", "mgr-2", true)];
@@ -322,7 +323,7 @@ pub fn applied(mut state: State) -> State {
     });
     send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
     let units = match state.screens.last() {
-        Some(Screen::Change(_)) => state.clusters[ClusterId::FIRST].local_changes[0].plan.units.len(),
+        Some(OpenScreen::Change(_)) => state.model.clusters[ClusterId::FIRST].local_changes[0].plan.units.len(),
         other => panic!("{other:?}"),
     };
     let by = "root (sudo by ops, ssh from 10.0.0.7) on mgr-1".to_owned();
@@ -332,7 +333,7 @@ pub fn applied(mut state: State) -> State {
 
 /// Sends an event of the change.
 pub fn event(state: &mut State, kind: ChangeEventKind) -> Vec<Effect> {
-    let at = state.now;
+    let at = state.model.now;
     send(
         state,
         Msg::ChangeEvent {
@@ -362,7 +363,7 @@ pub fn at_work(state: &mut State, unit: usize) {
     event(state, ChangeEventKind::Unit { unit, state: UnitState::Updating });
     phase(state, unit, UnitStep::Update, 200);
     phase(state, unit, UnitStep::Converge, 900);
-    let since = Some(Time(state.now.0 + 2000));
+    let since = Some(Time(state.model.now.0 + 2000));
     let task = |slot, word: &str, fresh| TaskLine {
         id: format!("task-{word}"),
         service: String::new(),
@@ -414,7 +415,7 @@ pub fn stuck(width: u16, height: u16) -> State {
         node: String::new(),
         state: "pending".into(),
         error: error.into(),
-        since: Some(Time(state.now.0 - 60_000)),
+        since: Some(Time(state.model.now.0 - 60_000)),
         fresh: true,
     };
     let update = "updating: update in progress".into();
@@ -461,7 +462,7 @@ pub fn left(width: u16, height: u16) -> State {
     has_image(&mut state, "storefront-n1-host-1", &new);
     has_image(&mut state, "storefront-n1-host-2", &new);
     press(&mut state, "h");
-    assert!(state.now >= NOW);
+    assert!(state.model.now >= NOW);
     state
 }
 

@@ -5,11 +5,12 @@ use pinnace_core::registry::{Fact, FactQuery, FactSource, FactUpdate, LookupErro
 use pinnace_core::swarm::{GroupKey, REPLICAS, Role, SpecDifference};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, Observation};
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::app::update::update;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
-use pinnace_tui::state::{Screen, State};
-use pinnace_tui::update::update;
 use std::sync::Arc;
 
 use crate::fixture::{self, NOW, One, bad_night, console, node, press, six_nodes};
@@ -83,8 +84,8 @@ pub fn start(condition: Condition, needs_service: bool, (width, height): (u16, u
 /// Opens a screen from the fleet with its keys, and answers its queries.
 pub fn open(mut state: State, keys: &str, condition: Condition) -> State {
     let mut effects = press(&mut state, keys);
-    if let (Some(Screen::Node(node)), true) = (state.screens.last(), condition != Condition::Loading) {
-        let seen = vec![Observation::OnNode { node: node.node.clone(), tasks: Vec::new() }];
+    if let (Some(OpenScreen::Node(node)), true) = (state.screens.last(), condition != Condition::Loading) {
+        let seen = vec![Observation::OnNode { node: node.watched.node.clone(), tasks: Vec::new() }];
         effects.extend(scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen }));
     }
     answer(&mut state, condition, effects);

@@ -1,16 +1,16 @@
 //! Snapshots of the screens: text and styles, in a theme with a different colour for each role.
 
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
+use pinnace_tui::app::update::update;
+use pinnace_tui::config::{ConfigTexts, SourceText, StyleRole, Theme};
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::{ArrivedMsg, Msg};
+use pinnace_tui::screens::fleet::rows::{FleetRow, total_lines};
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
 use pinnace_core::registry::{Fact, FactSource, FactUpdate, LookupError};
 use pinnace_core::world::{ConnectionState, Observation};
-use pinnace_tui::config::{ConfigTexts, SourceText, StyleRole, Theme};
-use pinnace_tui::msg::{ArrivedMsg, Msg};
-use pinnace_tui::screens::fleet::rows::{FleetRow, total_lines};
-use pinnace_tui::state::State;
-use pinnace_tui::update::update;
 use ratatui::buffer::Buffer;
 use ratatui::style::Color;
 
@@ -38,7 +38,7 @@ fn one_colour_a_role() -> Theme {
 }
 
 fn draw(state: &State) -> Buffer {
-    draw_at(state, (state.size.width, state.size.height), theme())
+    draw_at(state, (state.model.size.width, state.model.size.height), theme())
 }
 
 /// Returns the text, and then for each line the roles with the columns where they start.
@@ -174,7 +174,7 @@ fn other_screens() {
 fn in_ascii_nothing_but_ascii_is_drawn_by_us() {
     for keys in ["", "enter", "h enter", "?", ":"] {
         let mut state = night(80, 24);
-        state.config.settings.ascii = true;
+        state.model.config.settings.ascii = true;
         press(&mut state, keys);
         for line in lines(&draw(&state)) {
             let other: String = line.chars().filter(|c| !c.is_ascii() && !"…·›—“”".contains(*c)).collect();
@@ -265,7 +265,7 @@ fn a_screen_laid_out_for_another_size_is_cut_off() {
         }
     }
     let mut touring = at_night("");
-    touring.tour = Some(pinnace_tui::tour::Tour::default());
+    touring.model.tour = Some(pinnace_tui::model::tour::Tour::default());
     let lost = ConnectionState::Lost { why: "mgr-1: connection refused".into(), hint: "is the engine up?".into() };
     update(
         &mut touring,
@@ -294,9 +294,9 @@ fn forty_services_fit_the_first_page_where_it_matters() {
         // Everything else needs a few keys: open what is folded, then move down.
         press(&mut state, "home");
         while state.fleet.index() + 1 < state.fleet.list.rows.len()
-            || !matches!(state.row(), Some(FleetRow::Service(_)))
+            || !matches!(state.fleet.row(), Some(FleetRow::Service(_)))
         {
-            match state.row() {
+            match state.fleet.row() {
                 Some(FleetRow::HiddenGroups { .. } | FleetRow::HiddenServices { .. }) => press(&mut state, "enter"),
                 Some(FleetRow::Group(row)) if !row.open => press(&mut state, "right"),
                 _ => press(&mut state, "down"),
@@ -316,7 +316,7 @@ fn a_cluster_with_an_accent_has_a_badge() {
     let text = "[[accent]]\ncluster = 'prod*'\nword = 'PRODUCTION'\n";
     let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
     let mut state = night(80, 24);
-    state.config.settings = pinnace_tui::config::load(&texts).0.settings;
+    state.model.config.settings = pinnace_tui::config::load(&texts).0.settings;
     press(&mut state, "h");
     let buffer = draw(&state);
     assert!(lines(&buffer)[0].starts_with(" PRODUCTION prod-eu  › changes "), "{}", lines(&buffer)[0]);

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use pinnace_core::journal::ChangeState;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::app::State;
 use pinnace_tui::config::{StyleRole, Theme};
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
-use pinnace_tui::state::State;
 
 use crate::drawing::{draw_at, lines};
 use crate::fixture::{PG, change, pinned, press};
@@ -63,7 +63,7 @@ fn pictures() -> BTreeMap<String, String> {
     for (name, state) in states {
         for (shade, theme) in [("dark", "night"), ("light", "day")] {
             let (theme, _) = Theme::load(theme, &[]);
-            let buffer = draw_at(&state, (state.size.width, state.size.height), &theme);
+            let buffer = draw_at(&state, (state.model.size.width, state.model.size.height), &theme);
             files.insert(format!("{name}-{shade}.svg"), svg(&buffer, theme.style(StyleRole::Screen)));
             files.insert(format!("{name}.txt"), lines(&buffer).join("\n") + "\n");
         }

@@ -6,7 +6,7 @@ use pinnace_core::journal::ChangeState;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};
 
 use crate::fixture::press;
@@ -76,7 +76,7 @@ fn a_takeover_says_what_it_waits_for_and_until_when() {
         ("1f2e", "Waiting for a sign of life of root (sudo by ops, ssh from 10.0.0.7) on mgr-1"),
     ] {
         let mut state = scenario::left(200, 60);
-        let mut slot = state.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().slot.clone();
+        let mut slot = state.model.clusters[ClusterId::FIRST].world.history(&group).newest().unwrap().slot.clone();
         (slot.index, slot.labels.owner, slot.labels.state) = (slot.index + 1, owner.into(), ChangeState::Running);
         let seen = vec![Observation::ChangeSlot(Box::new(slot))];
         scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -67,7 +67,7 @@ fn runs(buffer: &Buffer, y: u16, screen: Style) -> Vec<TextRun> {
         }
         let cell = &buffer[(x, y)];
         let (symbol, style) = (cell.symbol(), screen.patch(known(cell.style())));
-        let cells = pinnace_tui::widgets::width::width(symbol).max(1);
+        let cells = pinnace_tui::wrap::width(symbol).max(1);
         covered = cells - 1;
         match runs.last_mut() {
             Some(last) if last.style == style && last.text.is_ascii() && symbol.is_ascii() => {

@@ -1,7 +1,8 @@
 //! Tests of the tour through the demo, on made-up states.
 
-use pinnace_tui::state::State;
-use pinnace_tui::tour::{Tour, TourStep, instruction};
+use pinnace_tui::app::State;
+use pinnace_tui::app::tour::instruction;
+use pinnace_tui::model::tour::{Tour, TourStep};
 
 use crate::fixture::press;
 use crate::scenario;
@@ -9,7 +10,7 @@ use crate::screens::{lines_of, picture};
 
 fn touring(tell: fn(u16, u16) -> State, width: u16, height: u16, keys: &str) -> State {
     let mut state = tell(width, height);
-    state.tour = Some(Tour::default());
+    state.model.tour = Some(Tour::default());
     press(&mut state, keys);
     state
 }
@@ -29,7 +30,7 @@ fn the_tour_hides_nothing() {
 #[test]
 fn the_tour_follows_what_is_done() {
     let mut state = touring(scenario::night, 120, 40, "right");
-    let next = |state: &State| state.tour.as_ref().unwrap().next();
+    let next = |state: &State| state.model.tour.as_ref().unwrap().next();
     let key = |state: &State| instruction(state).unwrap().key.map(|(key, _)| key);
     for (step, keys) in [
         (TourStep::Find, "enter"),

@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 
 use pinnace_core::world::Degradation;
-use pinnace_tui::clusters::ClusterId;
+use pinnace_tui::model::clusters::ClusterId;
 use swarm_sim::Engine;
 
 use crate::formats::docs::block;
@@ -175,7 +175,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
 
 /// Returns what the console knows of a cluster that answers.
 fn degradation(desk: &Desk) -> Option<Degradation> {
-    desk.state().clusters[ClusterId::FIRST].world.degradation()
+    desk.state().model.clusters[ClusterId::FIRST].world.degradation()
 }
 
 /// Waits until header and banner say that the cluster answers and has this limit.

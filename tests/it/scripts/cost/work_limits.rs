@@ -54,12 +54,12 @@ async fn lists_without_news_change_no_cell() {
     let mut desk = Desk::open(&operator, SIZE);
     desk.wait("the services", 10, |text| text.contains("stack-0")).await;
     desk.idle(30).await;
-    let (then, shown, calls) = (desk.state().now, desk.buffer(), operator.calls().len());
+    let (then, shown, calls) = (desk.state().model.now, desk.buffer(), operator.calls().len());
     desk.idle(30).await;
     assert!(operator.calls().len() > calls);
     // Ages and the clock may change.
     let mut state = desk.state();
-    state.now = then;
+    state.model.now = then;
     desk.go_back_to(&state);
     assert_eq!(desk.buffer(), shown);
 }

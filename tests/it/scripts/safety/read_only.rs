@@ -4,8 +4,8 @@
 use std::process::Command;
 
 use pinnace_tui::action::{Action, KeyContext};
+use pinnace_tui::app::stack::actions;
 use pinnace_tui::config::Keymap;
-use pinnace_tui::screens::actions;
 
 use crate::scripts::changes::nodes::with_lost_worker;
 use crate::scripts::keys::Desk;

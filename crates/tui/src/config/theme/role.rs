@@ -2,7 +2,7 @@
 
 use ratatui::style::Modifier;
 
-use crate::config::named_enum::named;
+use crate::named_enum::named;
 use pinnace_core::settings::AccentColor;
 
 named! {

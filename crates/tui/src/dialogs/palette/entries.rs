@@ -10,30 +10,29 @@ use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Node, Service, member_of};
 use pinnace_core::world::World;
 
-use crate::clusters::ClusterId;
-use crate::dialogs::palette::state::{Palette, PaletteEntry, PaletteTarget};
-use crate::dialogs::picker::is_command;
-use crate::screens::fleet::rows::{Badge, badges};
-use crate::state::{ClusterState, State};
-use crate::update::nodes;
+use crate::action::{Action, is_command};
+use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget};
+use crate::model::Model;
+use crate::model::badges::{Badge, badges};
+use crate::model::clusters::{ClusterId, ClusterState};
 
-/// Opens the palette on everything that is known now.
-pub(crate) fn palette(state: &State) -> Palette {
-    let one = state.cluster();
-    let mut entries = commands(state);
+/// Opens the palette on everything that is known now; `nodes` are those of the active cluster, in display order.
+pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
+    let one = model.cluster();
+    let mut entries = commands(model);
     let here: Vec<PaletteEntry> =
-        services(one).into_iter().chain(groups(&one.world)).chain(nodes(state).into_iter().map(node)).collect();
-    if state.clusters.count() > 1 {
+        services(one).into_iter().chain(groups(&one.world)).chain(nodes.into_iter().map(node)).collect();
+    if model.clusters.count() > 1 {
         entries.extend(here.into_iter().map(|entry| found_by_cluster(entry, one)));
         let target = PaletteTarget::Cluster;
-        entries.extend(state.clusters.iter().map(|(id, one)| PaletteEntry::new(target(id), clean(one.title()))));
+        entries.extend(model.clusters.iter().map(|(id, one)| PaletteEntry::new(target(id), clean(one.title()))));
     } else {
         entries.extend(here);
     }
     // Equal matches keep their order: what is in the shown cluster comes first.
-    entries.extend(state.clusters.iter().filter(|(id, _)| *id != state.active).flat_map(elsewhere));
+    entries.extend(model.clusters.iter().filter(|(id, _)| *id != model.active).flat_map(elsewhere));
     entries.extend(changes(&one.world));
-    entries.extend(findings(state).into_iter().map(|(group, finding)| {
+    entries.extend(findings(model).into_iter().map(|(group, finding)| {
         // Of several instances, the name of their database or stack says more than theirs.
         let about = if finding.services.len() > 1 { &group.name } else { &finding.subject };
         let name = format!("{}: {}", clean(about), clean(&finding.message));
@@ -72,9 +71,9 @@ fn node(node: &Node) -> PaletteEntry {
 }
 
 /// Lists the commands that are bound on the current screen.
-fn commands(state: &State) -> Vec<PaletteEntry> {
-    let actions = state.config.keymap.actions_for(state.screen_context()).into_iter().map(|(action, _)| action);
-    let entry = |action: crate::action::Action| {
+fn commands(model: &Model) -> Vec<PaletteEntry> {
+    let actions = model.config.keymap.actions_for(model.focus.screen).into_iter().map(|(action, _)| action);
+    let entry = |action: Action| {
         PaletteEntry::new(PaletteTarget::Action(action), action.label()).also(&[action.name(), action.help()])
     };
     actions.filter(|action| is_command(*action)).map(entry).collect()
@@ -124,24 +123,14 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
     all.into_iter().filter_map(entry).collect()
 }
 
-/// Returns the number of services in the cluster about whose images no registry has answered yet.
-pub(crate) fn unchecked(state: &State) -> usize {
-    let one = state.cluster();
-    let is_open = |service: &&Service| {
-        let tag = service.image().split('@').next().unwrap_or_default();
-        !one.facts.image(tag).answered()
-    };
-    one.world.services.values().filter(is_open).count()
-}
-
 /// Returns the findings about what runs, as far as its images were looked up, with their groups; the most severe first.
-fn findings(state: &State) -> Vec<(GroupKey, Finding)> {
-    let one = state.cluster();
+fn findings(model: &Model) -> Vec<(GroupKey, Finding)> {
+    let one = model.cluster();
     let looked_up: BTreeSet<&str> = one.facts.looked_up().collect();
     let has_versions = one.facts.versions().known().is_some();
     let is_known = |service: &Service| {
         let (tag, digest) = service.image().split_once('@').unwrap_or((service.image(), ""));
-        digest.is_empty() || looked_up.contains(tag) || state.fleet.list.summary.drifted.contains_key(&service.id)
+        digest.is_empty() || looked_up.contains(tag) || model.cluster().drifted.contains_key(&service.id)
     };
     // A large swarm has many groups about which nothing can be said yet.
     let has_some = |(group, _): &(&GroupKey, &[String])| {

@@ -1,36 +1,41 @@
 //! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
 
-use ratatui::Frame;
-use ratatui::layout::Rect;
-
-use crate::availability::available_under;
-use crate::config::{StyleRole, Theme};
-use crate::dialogs::palette::entries::unchecked;
-use crate::dialogs::palette::state::{Palette, PaletteEntry, PaletteTarget};
-use crate::dialogs::palette::update::WIDEST;
-use crate::dialogs::view::typed;
-use crate::screens::fleet::row_view::ago_in_words;
-use crate::state::State;
-use crate::update::PICKS;
 use pinnace_core::image::short;
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
+use ratatui::Frame;
+use ratatui::layout::Rect;
 
+use crate::action::Action;
+use crate::config::{StyleRole, Theme};
+use crate::dialogs::palette::{Palette, PaletteEntry, PaletteTarget, WIDEST};
+use crate::model::clusters::unchecked;
+use crate::model::unavailable::Unavailable;
+use crate::model::{Model, ago_in_words};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::popup::window;
-use crate::widgets::symbols as signs;
-use crate::widgets::width::width;
+use crate::widgets::line_input::typed;
+use crate::widgets::popup::{PICKS, window};
+use crate::widgets::symbols;
+use crate::wrap::width;
 
 /// The width of the column of kinds, in cells.
-const KIND: usize = 10;
+pub(crate) const KIND: usize = 10;
+
 /// The width of the column of keys.
 const KEYS: usize = 10;
 
 /// Draws the palette.
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, palette: &Palette) {
+pub(crate) fn view(
+    frame: &mut Frame<'_>,
+    area: Rect,
+    model: &Model,
+    theme: &Theme,
+    palette: &Palette,
+    why_not: &dyn Fn(Action) -> Option<Unavailable>,
+) {
     // The size stays the same while the list changes.
-    let inner = window(frame, area, state, theme, "go to or run", (WIDEST, PICKS + 1));
+    let inner = window(frame, area, model, theme, "go to or run", (WIDEST, PICKS + 1));
     let room = usize::from(inner.width);
     let mut line = typed(&palette.line, theme, room);
     if palette.line.text().is_empty() {
@@ -45,7 +50,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
         palette.listed().filter(|(entry, _)| !is_sentence(entry)).map(|(entry, _)| width(&entry.name) + 2).max();
     let names = longest.unwrap_or(0).clamp(18, (room * 2 / 5).max(18));
     for (at, (entry, letters)) in palette.listed().enumerate().skip(top).take(page) {
-        draw(frame, below, at - top, &row(entry, letters, state, theme, (room, names)));
+        draw(frame, below, at - top, &row(entry, letters, model, theme, (room, names), why_not));
         if at == palette.at {
             select(frame, below, at - top, 1, theme, true);
         }
@@ -53,7 +58,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
     if palette.listed().len() == 0 {
         let mut pen = LineBuilder::new(theme, room);
         pen.put(StyleRole::Dim, "no match");
-        let open = unchecked(state);
+        let open = unchecked(model);
         if open > 0 {
             let text = format!("; findings of {open} {} are missing: not checked yet", plural(open, "service"));
             pen.put(StyleRole::Dim, &text);
@@ -77,12 +82,13 @@ fn is_sentence(entry: &PaletteEntry) -> bool {
 fn row(
     entry: &PaletteEntry,
     letters: &[usize],
-    state: &State,
+    model: &Model,
     theme: &Theme,
     (room, names): (usize, usize),
+    why_not: &dyn Fn(Action) -> Option<Unavailable>,
 ) -> ratatui::text::Line<'static> {
     let is_possible = match &entry.target {
-        PaletteTarget::Action(action) => available_under(state, *action).map_err(|reason| reason.to_string()),
+        PaletteTarget::Action(action) => why_not(*action).map_or(Ok(()), |reason| Err(reason.to_string())),
         _ => Ok(()),
     };
     let role = if is_possible.is_ok() { StyleRole::Text } else { StyleRole::KeyDim };
@@ -92,7 +98,7 @@ fn row(
     pen.until(names).column(StyleRole::Dim, entry.target.kind(), KIND);
     match (&entry.target, is_possible) {
         (PaletteTarget::Action(action), possible) => {
-            let keys = state.config.keymap.keys_for(state.screen_context(), *action);
+            let keys = model.config.keymap.keys_for(model.focus.screen, *action);
             let keys = keys.map(ToString::to_string).unwrap_or_default();
             pen.column(if possible.is_ok() { StyleRole::Key } else { StyleRole::KeyDim }, &keys, KEYS);
             match possible {
@@ -102,13 +108,13 @@ fn row(
         }
         (target, _) => {
             let (cluster, target) = match target {
-                PaletteTarget::Elsewhere(id, target) => (&state.clusters[*id], &**target),
-                target => (state.cluster(), target),
+                PaletteTarget::Elsewhere(id, target) => (&model.clusters[*id], &**target),
+                target => (model.cluster(), target),
             };
-            if !std::ptr::eq(cluster, state.cluster()) {
+            if !std::ptr::eq(cluster, model.cluster()) {
                 pen.put(StyleRole::Accent, &clean(cluster.title())).gap(2);
             }
-            let (role, text) = known(state, &cluster.world, target);
+            let (role, text) = known(model, &cluster.world, target);
             pen.put(role, &text);
         }
     }
@@ -138,7 +144,7 @@ fn put_marked(pen: &mut LineBuilder<'_>, role: StyleRole, name: &str, letters: &
 }
 
 /// Describes a target in this swarm as it is now, in a few words.
-fn known(state: &State, world: &World, target: &PaletteTarget) -> (StyleRole, String) {
+fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, String) {
     let gone = (StyleRole::Dim, "no longer exists".to_owned());
     match target {
         PaletteTarget::Action(_) | PaletteTarget::Elsewhere(..) => (StyleRole::Dim, String::new()),
@@ -149,24 +155,24 @@ fn known(state: &State, world: &World, target: &PaletteTarget) -> (StyleRole, St
             }
             let text = format!(
                 "{} {}  {count} {}",
-                signs::state(worst, ascii(state)),
+                symbols::state(worst, ascii(model)),
                 worst.label(),
                 plural(count, "service")
             );
-            (signs::state_role(worst), text)
+            (symbols::state_role(worst), text)
         }
         PaletteTarget::Service(id) => world.services.get(id).map_or(gone, |service| {
             let health = world.state(id);
-            let sign = signs::state(health, ascii(state));
-            (signs::state_role(health), format!("{sign} {}  {}", health.label(), clean(&short(service.image()))))
+            let sign = symbols::state(health, ascii(model));
+            (symbols::state_role(health), format!("{sign} {}  {}", health.label(), clean(&short(service.image()))))
         }),
         PaletteTarget::Node(id) => world.nodes.get(id).map_or(gone, |node| {
-            let (sign, word, role) = signs::node(node, ascii(state));
+            let (sign, word, role) = symbols::node(node, ascii(model));
             let word = if word.is_empty() { node.availability.as_str() } else { word };
             (role, format!("{sign} {word}  {}", if node.leader { "leader" } else { node.role.as_str() }))
         }),
         PaletteTarget::Cluster(id) => {
-            let one = &state.clusters[*id];
+            let one = &model.clusters[*id];
             let text = match one.world.link {
                 ConnectionState::Live => one.world.degradation().map_or("live", |limit| limit.label()),
                 ConnectionState::Connecting => "connecting …",
@@ -176,10 +182,10 @@ fn known(state: &State, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (StyleRole::Dim, format!("{text}  {}", clean(&one.endpoint)))
         }
         PaletteTarget::Change(group, id) => world.history(group).find(id).map_or(gone, |entry| {
-            (StyleRole::Dim, entry.slot.labels.at.map(|at| ago_in_words(state, at)).unwrap_or_default())
+            (StyleRole::Dim, entry.slot.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())
         }),
         PaletteTarget::Finding(finding) => {
-            (signs::severity(finding.severity, ascii(state)).1, finding.severity.to_string())
+            (symbols::severity(finding.severity, ascii(model)).1, finding.severity.to_string())
         }
     }
 }

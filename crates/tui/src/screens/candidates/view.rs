@@ -7,45 +7,46 @@
 //!   1.6                    1f2e3d4c   12m  ran 41d        not found  mgr-1, mgr-2
 //! ```
 
+use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
+use pinnace_core::image::ImageRef;
+use pinnace_core::plan::plural;
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::screens::candidates::state::{CandidatesState, about, pullable};
-use crate::screens::candidates::update::page;
-use crate::state::{ClusterState, State};
-use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
-use pinnace_core::image::ImageRef;
-use pinnace_core::plan::plural;
-use pinnace_core::sanitize::clean;
-use pinnace_core::time::age;
-
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::screens::candidates::{CandidatesState, about, page, pullable};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::symbols as signs;
+use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::{left_middle, width, wrapped};
+use crate::widgets::width::left_middle;
+use crate::wrap::{width, wrapped};
 
 /// Draws the list, and the details of the chosen image below it.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &CandidatesState) {
-    let body = layout::ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &CandidatesState) {
+    let body = ScreenArea::from(area);
     let parts = layout::earlier(body);
-    let Some(one) = state.clusters.get(screen.cluster) else { return };
+    let Some(one) = model.clusters.get(screen.cluster) else { return };
     let room = usize::from(area.width).saturating_sub(1);
-    let table = TableColumns::new(room, columns(one, state, room, &screen.rows));
-    let top = crate::view::area(parts.summary);
-    draw(frame, top, 0, &summary(one, state, theme, room, screen));
+    let table = TableColumns::new(room, columns(one, model, room, &screen.rows));
+    let top = rect(parts.summary);
+    draw(frame, top, 0, &summary(one, model, theme, room, screen));
     draw(frame, top, 1, &table.heading(theme));
-    let list = crate::view::area(parts.list);
-    let scroll = screen.scroll(page(state));
+    let list = rect(parts.list);
+    let scroll = screen.scroll(page(model));
     for (at, row) in screen.rows.iter().enumerate().skip(scroll.top).take(usize::from(list.height)) {
         draw(frame, list, at - scroll.top, &table.line(row, theme));
         if at == scroll.at {
             select(frame, list, at - scroll.top, 1, theme, true);
         }
     }
-    let strip = crate::view::area(parts.strip);
+    let strip = rect(parts.strip);
     if let Some(row) = screen.choice() {
         let [image, more] = about(one, row);
         let pieces = |text: &str| wrapped(text, room.saturating_sub(2));
@@ -66,7 +67,7 @@ fn name(row: &RollbackCandidate, named: bool) -> String {
 }
 
 /// Builds the summary line: the number of images and the service's current state.
-fn summary(one: &ClusterState, state: &State, theme: &Theme, room: usize, screen: &CandidatesState) -> Line<'static> {
+fn summary(one: &ClusterState, model: &Model, theme: &Theme, room: usize, screen: &CandidatesState) -> Line<'static> {
     let mut pen = LineBuilder::new(theme, room);
     let tags = screen.rows.iter().filter(|row| row.source == CandidateSource::Registry).count();
     let earlier = screen.rows.iter().filter(|row| !row.is_now).count() - tags;
@@ -77,7 +78,7 @@ fn summary(one: &ClusterState, state: &State, theme: &Theme, room: usize, screen
     pen.gap(1).put(StyleRole::Dim, &text);
     match one.world.health(&screen.service) {
         Some(health) => {
-            let (sign, role) = (signs::state(health.state, ascii(state)), signs::state_role(health.state));
+            let (sign, role) = (symbols::state(health.state, ascii(model)), symbols::state_role(health.state));
             pen.put(StyleRole::Dim, " · now ").put(role, &format!("{sign} {}", health.state.label()));
         }
         None => {
@@ -96,7 +97,7 @@ fn summary(one: &ClusterState, state: &State, theme: &Theme, room: usize, screen
 /// come from several repositories.
 fn columns<'a>(
     one: &'a ClusterState,
-    state: &'a State,
+    model: &'a Model,
     room: usize,
     rows: &[RollbackCandidate],
 ) -> Vec<Column<'a, RollbackCandidate>> {
@@ -122,7 +123,7 @@ fn columns<'a>(
             _ if row.is_now && row.fared == ImageRunOutcome::Runs => "now".to_owned(),
             _ if row.is_now => "—".to_owned(),
             // The build time of a tag says nothing about this service.
-            Some(at) if row.fared != ImageRunOutcome::Never => age(state.now.since(at)),
+            Some(at) if row.fared != ImageRunOutcome::Never => age(model.now.since(at)),
             _ => "—".to_owned(),
         };
         (StyleRole::Dim, last)

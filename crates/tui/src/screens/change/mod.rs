@@ -1,10 +1,645 @@
 //! The screen of a change: running, unfinished or finished.
 
-pub(crate) mod advance;
-pub(crate) mod details;
-pub mod failed_task;
-pub(crate) mod lookup;
-pub mod state;
-pub(crate) mod unfinished_change_texts;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use pinnace_core::admission::{Consent, Request, admit};
+use pinnace_core::change::{
+    CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, Question as Put, contradicted,
+    edited_by_others, image_at, offer, unit_name,
+};
+use pinnace_core::finding::{Code, Severity};
+use pinnace_core::history::failed_here;
+use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, UnitState};
+use pinnace_core::plan::{Plan, Scope, TaskForecast, UnitAction};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::settings::default_policy;
+use pinnace_core::swarm::{GroupKey, GroupKind, Task};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::view::item_at;
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::model::Model;
+use crate::model::changes::{ChangeId, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find, in_full};
+use crate::model::clusters::ClusterId;
+use crate::model::selection::{FixSource, Selection};
+use crate::model::unavailable::Unavailable;
+use crate::model::unfinished_changes::runs_elsewhere;
+use crate::motion;
+use crate::msg::{Effect, Msg};
+use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
+use crate::screens::commands::{self, NO_RETURN};
+use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
+
+/// The reason why a rollback would change nothing.
+const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";
+
+/// Checks whether the change on the screen can take an order now.
+fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
+    let seen = shown(model, screen).ok_or(Unavailable::Reading)?;
+    if seen.is_left_open() {
+        return match order {
+            _ if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
+            OperatorCommand::Stop => Err(Unavailable::ForeignChange),
+            _ if seen.plan.is_none() => Err(Unavailable::Reading),
+            _ => Ok(()),
+        };
+    }
+    let stop = match seen.stage {
+        Some(ChangeStage::Claiming | ChangeStage::TakingOver { .. }) => return Err(Unavailable::Starting),
+        Some(ChangeStage::Running { stop, .. }) if seen.progress.ended.is_none() => *stop,
+        Some(ChangeStage::Running { .. } | ChangeStage::Refused { .. } | ChangeStage::Over { .. }) | None => {
+            return Err(Unavailable::Ended);
+        }
+    };
+    let asking = seen.progress.asking.as_ref();
+    match order {
+        OperatorCommand::RollBack if seen.plan.is_some_and(Plan::removes_nodes) => {
+            Err(Unavailable::Obstacle(NO_RETURN.to_owned()))
+        }
+        OperatorCommand::RollBack if asking.is_some() && !seen.edited.is_empty() && !is_offered(order, &seen) => {
+            Err(Unavailable::Obstacle(REPLACED.to_owned()))
+        }
+        OperatorCommand::Stop if asking.is_some() => Err(Unavailable::Asking),
+        OperatorCommand::Stop if stop == StopRequest::Detached => Err(Unavailable::Ended),
+        OperatorCommand::RollBack if asking.is_none() && seen.progress.going_back => Err(Unavailable::RollingBack),
+        OperatorCommand::Stop | OperatorCommand::RollBack => Ok(()),
+        _ if asking.is_some_and(|question| question.choices().contains(&order)) => Ok(()),
+        _ => Err(Unavailable::NotAsking),
+    }
+}
+
+/// The state of the change screen: which change it shows, and the chosen unit.
+#[derive(Clone, Debug)]
+pub struct ChangeScreenState {
+    pub cluster: ClusterId,
+    pub group: GroupKey,
+    /// The change shown.
+    pub id: ChangeId,
+    /// The index of the unit that the operator chose; `None` follows the unit that needs attention.
+    pub unit: Option<usize>,
+    /// The log of the first task that failed in that unit.
+    pub failed: Option<FailedTaskLog>,
+    /// The operator's reason for taking the change over; may be empty.
+    pub why: String,
+    /// The name that the operator typed for the cluster.
+    pub(crate) named: Option<String>,
+}
+
+impl ChangeScreenState {
+    /// Makes the screen of a change, which follows the unit that needs attention.
+    pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeId) -> Self {
+        Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None }
+    }
+
+    /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
+    pub(crate) fn takeover<'a>(&'a self, seen: &'a ShownChange<'a>, order: OperatorCommand) -> Option<Request<'a>> {
+        let ChangeId::Change(change) = &self.id else { return None };
+        seen.is_left_open().then_some(Request::TakeOver { change, plan: seen.plan?, progress: &seen.progress, order })
+    }
+
+    /// Returns what the operator has agreed to. That includes the risks, which the question before every takeover names.
+    pub(crate) fn consent(&self) -> Consent {
+        Consent { warnings: true, cluster: self.named.clone(), reason: self.why.clone(), ..Consent::default() }
+    }
+
+    /// Resolves an order. What goes past a failure, takes a change over or may lose data is confirmed first.
+    fn resolve_order(&self, model: &Model, action: Action, order: OperatorCommand) -> Resolution {
+        if action != Action::ResumeRollBack {
+            check_order(model, self, order)?;
+        }
+        let seen = shown(model, self).ok_or(Unavailable::NotHere)?;
+        let risks_data = || seen.plan.is_some_and(|plan| !seen.progress.with_changed_data(plan).is_empty());
+        let is_asked = seen.is_left_open()
+            || match order {
+                OperatorCommand::Continue => {
+                    !matches!(seen.progress.asking, Some(Question::StepPause | Question::Stopped))
+                }
+                OperatorCommand::RollBack => seen.is_rollback() || risks_data(),
+                _ => false,
+            };
+        Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
+    }
+
+    /// Returns whether an order has a use of its own, if the change is unfinished and waits for one.
+    fn offers(&self, model: &Model, order: OperatorCommand) -> bool {
+        let seen = shown(model, self).filter(|seen| seen.is_left_open() || seen.progress.asking.is_some());
+        // What another console carries out needs no order; the screen names the keys.
+        let is_elsewhere = |seen: &ShownChange<'_>| seen.is_left_open() && seen.entry.is_some_and(runs_elsewhere);
+        seen.is_none_or(|seen| is_offered(order, &seen) && !is_elsewhere(&seen))
+    }
+}
+
+/// A change with everything that its screen shows.
+#[derive(Clone, Debug)]
+pub struct ShownChange<'a> {
+    /// The plan; `None` until the change's record is read.
+    pub plan: Option<&'a Plan>,
+    /// The progress: live if this console runs the change, else read from the journal.
+    pub progress: Cow<'a, Progress>,
+    /// The largest share of the work that was done at any time, in thousandths; 0 for a change of another client.
+    pub reached: u64,
+    /// The stage in this console; `None` for a change of another client, known from the journal only.
+    pub stage: Option<&'a ChangeStage>,
+    /// The change's entry in the journal, once it has one.
+    pub entry: Option<&'a ChangeEntry>,
+    /// All changes of the group.
+    pub history: &'a GroupHistory,
+    /// The offset of local time in seconds east of UTC.
+    pub offset: i32,
+    /// The units whose services another client changed, before they began or after they ended.
+    pub edited: BTreeSet<usize>,
+    /// The units whose services have the other value than the journal says, if nobody carries the change out.
+    pub contradicted: BTreeSet<usize>,
+    /// The ids of the services that needed attention when this console requested the change.
+    pub troubled_before: Option<&'a BTreeSet<String>>,
+}
+
+impl ShownChange<'_> {
+    /// Returns the unit that needs attention: the one a question is about, else the one in progress, the first
+    /// that failed or was superseded, the first with a phase that has not ended, or the first active one.
+    pub(crate) fn focus(&self) -> Option<usize> {
+        if let Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }) =
+            self.progress.asking
+        {
+            return Some(unit);
+        }
+        let at = |wanted: &dyn Fn(UnitState) -> bool| self.progress.units.iter().position(|unit| wanted(unit.state));
+        at(&|state| matches!(state, UnitState::Updating | UnitState::RollingBack))
+            .or_else(|| at(&|state| matches!(state, UnitState::Failed | UnitState::Superseded)))
+            .or_else(|| self.progress.units.iter().position(|unit| !unit.phases.is_empty() && unit.ended.is_none()))
+            .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
+    }
+
+    /// Returns whether the change is running in this console.
+    pub(crate) fn is_running(&self) -> bool {
+        matches!(self.stage, Some(ChangeStage::Running { .. }))
+    }
+
+    /// Returns whether the change is a rollback: rolling it back would restore what it replaces.
+    pub(crate) fn is_rollback(&self) -> bool {
+        self.plan.is_some_and(Plan::is_rollback)
+    }
+
+    /// Returns whether the change brings back what ran before: a rollback can also go to an image that never did.
+    pub(crate) fn returns(&self) -> bool {
+        self.plan.is_some_and(|plan| plan.is_rollback() && returns(plan))
+    }
+
+    /// Returns whether a service needed attention when the change began, as far as this console or the plan knows.
+    pub(crate) fn needed_attention_before(&self, service: &String) -> bool {
+        if let Some(known) = self.troubled_before {
+            return known.contains(service);
+        }
+        let mut units = self.plan.into_iter().flat_map(|plan| &plan.units);
+        units.any(|unit| {
+            let was_failing = |task: &TaskForecast| task.service_id == *service && task.was_failing;
+            (unit.service_id == *service && unit.from_failed) || unit.tasks.iter().any(was_failing)
+        })
+    }
+
+    /// Returns whether the change is over, so that only a new plan can take it back.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.entry.is_some_and(|entry| entry.slot.labels.state.is_terminal())
+            && (self.progress.ended.is_some()
+                || self.stage.is_none_or(|stage| matches!(stage, ChangeStage::Over { .. })))
+    }
+
+    /// Returns whether the change is unfinished and does not run in this console.
+    pub(crate) fn is_left_open(&self) -> bool {
+        let ours = self.stage.is_some_and(|stage| !matches!(stage, ChangeStage::Over { .. }));
+        let over = self.entry.map_or(self.progress.ended.is_some(), |entry| entry.slot.labels.state.is_terminal());
+        !ours && !over
+    }
+}
+
+/// Returns whether a plan brings any service back to what it ran before, and not to what a rollback replaced.
+fn returns(plan: &Plan) -> bool {
+    plan.active().any(|(_, unit)| unit.action == UnitAction::Rollback && !unit.undoes_rollback)
+}
+
+/// Returns whether an order differs from keeping everything as it is: if nothing is left to update or to roll back, it only
+/// ends the change too, and one key for that is enough.
+pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> bool {
+    match order {
+        OperatorCommand::Continue => !describe(order, shown).contains("end the change"),
+        OperatorCommand::RollBack => {
+            !shown.plan.is_some_and(Plan::removes_nodes) && !describe(order, shown).contains("end the change")
+        }
+        _ => true,
+    }
+}
+
+/// Describes what an order would do. The text names images, never directions (forward, back).
+pub fn describe(order: OperatorCommand, shown: &ShownChange<'_>) -> String {
+    let Some(plan) = shown.plan else {
+        return match order {
+            OperatorCommand::Continue => "finish the change".to_owned(),
+            OperatorCommand::RollBack => "roll back what it changed".to_owned(),
+            _ => "keep every service as is, and end the change".to_owned(),
+        };
+    };
+    let past = match shown.progress.asking {
+        Some(Question::Stuck { unit }) if !shown.is_left_open() => Some(unit),
+        _ => None,
+    };
+    let ShownChange { progress, history, offset, edited, contradicted, .. } = shown;
+    offer(order, CommandContext { plan, progress, history, edited, contradicted, past, asks: true, offset: *offset })
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::ContinuePastFailure,
+    Action::ResumeContinue,
+    Action::ResumeRollBack,
+    Action::ResumeKeep,
+    Action::Stop,
+    Action::Details,
+    Action::DetailsPane,
+    Action::Copy,
+    Action::NextTrouble,
+    Action::PreviousTrouble,
+];
+
+impl Screen for ChangeScreenState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Change
+    }
+
+    fn title(&self) -> String {
+        format!("{} › change", clean(&self.group.name))
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let shown = shown(model, self);
+        let one = model.clusters.get(self.cluster);
+        let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
+        let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
+        selection.change = match &self.id {
+            ChangeId::Change(change) => Some(change.clone()),
+            ChangeId::Plan(_) => None,
+        };
+        selection.fix = match &shown {
+            Some(seen) if seen.progress.ended.as_ref().is_some_and(|(ended, _)| *ended != ChangeState::Done) => {
+                Err(Unavailable::NotDone)
+            }
+            seen => seen.as_ref().and_then(|seen| seen.plan).map(FixSource::Plan).ok_or(Unavailable::Reading),
+        };
+        let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
+        match self.unit.or(seen.focus()).and_then(|at| plan.units.get(at)) {
+            Some(unit) => selection.with_service(one, &unit.service_id, &unit.service).with_image_after(plan, unit),
+            None => selection,
+        }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        let seen = || shown(model, self).ok_or(Unavailable::Reading);
+        match action {
+            Action::Rollback if seen()?.has_ended() => match commands::undo_change(model, selection)? {
+                (entry, _) if entry.left_nothing() => {
+                    Err(Unavailable::Obstacle("nothing of this change is left to roll back".to_owned()))
+                }
+                (_, plan) => Ok(plan),
+            },
+            Action::Rollback | Action::ResumeRollBack => self.resolve_order(model, action, OperatorCommand::RollBack),
+            Action::ContinuePastFailure | Action::ResumeContinue => {
+                self.resolve_order(model, action, OperatorCommand::Continue)
+            }
+            Action::ResumeKeep => self.resolve_order(model, action, OperatorCommand::KeepAsIs),
+            Action::Stop => check_order(model, self, OperatorCommand::Stop).map(|()| Intent::Local(action)),
+            Action::NextTrouble | Action::PreviousTrouble => local_if(
+                seen()?.progress.units.iter().any(|unit| unit.failure.is_some()),
+                action,
+                Unavailable::NothingWrong,
+            ),
+            Action::Details => seen().map(|_| Intent::Local(action)),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let Some(seen) = shown(model, self) else { return ActionOutcome::NotMine };
+        let (focus, units) = (self.unit.or(seen.focus()).unwrap_or(0), seen.progress.units.len());
+        match action {
+            Action::Stop => stop(model, self, effects),
+            Action::Details => return ActionOutcome::show(unit_text(model, self)),
+            Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
+            Action::Copy => {
+                let id = match &self.id {
+                    ChangeId::Change(id) => id.to_string(),
+                    ChangeId::Plan(id) => id.clone(),
+                };
+                copy(model, &id, effects);
+            }
+            Action::NextTrouble | Action::PreviousTrouble => {
+                let failed = |at: &usize| seen.progress.units.get(*at).is_some_and(|unit| unit.failure.is_some());
+                self.unit = (1..=units).map(|step| (focus + step) % units).find(failed).or(self.unit);
+            }
+            _ => {
+                let page = usize::from(model.body().height) / 3;
+                let Some(at) = motion::moved(action, focus, units, page) else { return ActionOutcome::NotMine };
+                self.unit = Some(at);
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        let stage = || shown(model, self).and_then(|seen| seen.stage);
+        let label = match action {
+            Action::Stop if matches!(stage(), Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
+                "detach now"
+            }
+            Action::Rollback if shown(model, self).is_some_and(|seen| seen.returns()) => "undo rollback",
+            Action::Rollback if check_order(model, self, OperatorCommand::Stop).is_ok() => "roll back now",
+            Action::Copy => "copy id",
+            Action::NextTrouble => "next failed",
+            _ => return None,
+        };
+        Some(label.to_owned())
+    }
+
+    fn footer_place(&self, model: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        let plan = || shown(model, self).and_then(|seen| seen.plan);
+        let is_shown = match action {
+            // No file describes nodes.
+            Action::CopyFix => is_possible || plan().is_none_or(|plan| plan.group.kind != GroupKind::Nodes),
+            Action::Rollback => {
+                (is_possible || !plan().is_some_and(Plan::removes_nodes))
+                    && self.offers(model, OperatorCommand::RollBack)
+            }
+            // A change that is over takes no orders.
+            Action::ResumeRollBack => is_possible && self.offers(model, OperatorCommand::RollBack),
+            Action::ContinuePastFailure | Action::ResumeContinue => {
+                is_possible && self.offers(model, OperatorCommand::Continue)
+            }
+            Action::ResumeKeep => is_possible && self.offers(model, OperatorCommand::KeepAsIs),
+            Action::Stop | Action::NextTrouble => is_possible,
+            _ => true,
+        };
+        if is_shown { FooterPlace::Usual } else { FooterPlace::Hidden }
+    }
+
+    fn receive(&mut self, model: &mut Model, msg: &mut Msg) {
+        match msg {
+            Msg::ChangeStarted { cluster, plan, change }
+                if self.cluster == *cluster && self.id == ChangeId::Plan(plan.clone()) =>
+            {
+                self.id = ChangeId::Change(change.clone());
+            }
+            Msg::TaskLog { task, lines }
+                if let Some(failed) = self.failed.as_mut().filter(|failed| failed.task == *task) =>
+            {
+                failed.lines = Some(lines.clone());
+                if lines.is_ok() {
+                    model.clusters[self.cluster].failed_logs.keep(&self.id, failed);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, effects: &mut Vec<Effect>) {
+        if !news.is_on_top {
+            return;
+        }
+        // The log of the first failed task is requested once there is one, unless it was read before.
+        let is_new = |unit: &usize| self.failed.as_ref().is_none_or(|known| known.unit != *unit);
+        let Some(unit) = failed_unit(model, self).filter(is_new) else { return };
+        if let Some(kept) = model.clusters[self.cluster].failed_logs.find(&self.id, unit) {
+            self.failed = Some(kept.clone());
+        } else if let Some(log) = first_failed(model, self, unit) {
+            effects.push(Effect::ReadTaskLog { cluster: self.cluster, task: log.task.clone() });
+            self.failed = Some(log);
+        }
+    }
+
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+        model.clusters[cluster].world.member_ids(&self.group).to_vec()
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        let entry = shown(model, self).and_then(|shown| shown.entry).filter(|entry| entry.record.is_none());
+        entry.map(|entry| FactQuery::Record(entry.slot.change.clone())).into_iter().collect()
+    }
+
+    fn line(&self, what: FooterInputPurpose) -> Option<&str> {
+        what.is_reason().then_some(&self.why)
+    }
+
+    fn take_line(&mut self, _: &mut Model, _: FooterInputPurpose, text: &str) {
+        text.clone_into(&mut self.why);
+    }
+
+    fn click(&mut self, model: &mut Model, _: u16, row: u16) -> Option<Click> {
+        item_at(model, self, model.body(), row).map(Click::item)
+    }
+}
+
+/// Returns the question before an order that continues past a failure or takes a change over.
+pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Option<Confirmation> {
+    let seen = shown(model, screen)?;
+    let mut lines = Vec::new();
+    let what = describe(order, &seen);
+    let title = match (&seen.progress.asking, seen.is_left_open()) {
+        (_, true) => "Take this change over?".to_owned(),
+        _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
+        _ if order == OperatorCommand::RollBack => "Roll this change back?".to_owned(),
+        (Some(Put::Failed { unit } | Put::Superseded { unit } | Put::Stuck { unit }), _) => {
+            let unit = seen.plan.and_then(|plan| plan.units.get(*unit)).map(unit_name).unwrap_or_default();
+            format!("Continue past {unit}?")
+        }
+        _ => "Continue?".to_owned(),
+    };
+    lines.push(format!("This will {what}."));
+    if order == OperatorCommand::RollBack && seen.is_rollback() {
+        let failed = failed_images(model, screen, &seen).into_iter();
+        lines.extend(failed.map(|image| format!("{image} failed here before.")));
+    }
+    if seen.is_left_open()
+        && let Some(entry) = seen.entry.filter(|entry| entry.slot.labels.state == ChangeState::Running)
+    {
+        lines.push(format!("{} may still be running it, and would lose it.", clean(&entry.slot.labels.by)));
+    }
+    lines.push(String::new());
+    lines.push("press enter to confirm, esc to cancel".to_owned());
+    Some(Confirmation { what: ActionToConfirm::OperatorCommand(order), title, lines })
+}
+
+/// Returns the images that undoing a rollback would bring back, and that failed in their services.
+fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
+    let Some(world) = model.clusters.get(screen.cluster).map(|one| &one.world) else { return BTreeSet::new() };
+    let units = seen.plan.into_iter().flat_map(|plan| plan.active().map(|(_, unit)| unit));
+    let failed = units.filter(|unit| {
+        let service = world.services.get(&unit.service_id);
+        service.is_some_and(|service| failed_here(world, &screen.group, service, &unit.from.image))
+    });
+    failed.map(|unit| image_at(&unit.from.image)).collect()
+}
+
+/// Sends an order to the running change; an unfinished change is taken over with this order.
+pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: OperatorCommand, effects: &mut Vec<Effect>) {
+    let Some(seen) = shown(model, screen) else { return };
+    let ChangeId::Change(change) = screen.id.clone() else { return };
+    if !seen.is_left_open() {
+        effects.push(Effect::OperatorCommand { cluster: screen.cluster, change, order });
+        return;
+    }
+    let Some(request) = screen.takeover(&seen, order) else { return };
+    let admitted = match admit(request, model.guard(screen.cluster), &screen.consent()) {
+        Ok(admitted) => admitted,
+        Err(needs) => return model.say(Severity::Warning, format!("not started: {}", needs[0]), ""),
+    };
+    let Some(local) = resumed(&seen, &change, model.now) else { return };
+    // As in its plan: nobody knows which instance is the primary.
+    let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
+    let mode = ExecutionPolicy { step: roles_unknown, ..default_policy(&screen.group, true) };
+    if let Some(one) = model.clusters.get_mut(screen.cluster) {
+        one.begin(local);
+    }
+    effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
+}
+
+fn resumed(seen: &ShownChange<'_>, change: &str, now: pinnace_core::time::Time) -> Option<LocalChange> {
+    let plan = seen.plan?.clone();
+    let progress = seen
+        .entry
+        .map_or_else(|| seen.progress.clone().into_owned(), |entry| Progress::of_slot(&entry.slot, plan.units.len()));
+    let stage = ChangeStage::TakingOver { change: change.to_owned() };
+    Some(LocalChange::new(Box::new(plan), stage, progress, now))
+}
+
+/// Requests a stop after the current unit; the second time, gives the change up in this console.
+fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>) {
+    let (cluster, one) = (screen.cluster, &mut model.clusters[screen.cluster]);
+    let Some(local) = one.local_change(&screen.id) else { return };
+    let ChangeStage::Running { change, stop } = &mut local.stage else { return };
+    let order = match stop {
+        StopRequest::No => OperatorCommand::Stop,
+        StopRequest::AfterUnit | StopRequest::Detached => OperatorCommand::Detach,
+    };
+    *stop = if order == OperatorCommand::Stop { StopRequest::AfterUnit } else { StopRequest::Detached };
+    effects.push(Effect::OperatorCommand { cluster, change: change.clone(), order });
+    if order == OperatorCommand::Detach {
+        model.say(Severity::Info, "detached from this console; you can resume it from any manager node", "");
+    }
+}
+
+/// Looks a change up: among the changes of this console, else in the journal.
+pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownChange<'a>> {
+    let cluster = model.clusters.get(screen.cluster)?;
+    let (history, offset) = (cluster.world.history(&screen.group), model.offset);
+    let entry = match &screen.id {
+        ChangeId::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
+        ChangeId::Plan(_) => None,
+    };
+    if let Some(local) = find(&cluster.local_changes, &screen.id) {
+        let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
+        // After this console gave the change up, only the journal knows what other clients do with it.
+        let progress = match entry.filter(|_| given_up) {
+            Some(entry) => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.units.len())),
+            None => Cow::Borrowed(&local.progress),
+        };
+        let (plan, stage) = (Some(&*local.plan), Some(&local.stage));
+        let edited = edited_by_others(plan, &progress, &cluster.world);
+        let contradicted = if given_up { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
+        let troubled_before = local.troubled_before.as_ref();
+        let reached = local.reached;
+        return Some(ShownChange {
+            plan,
+            progress,
+            reached,
+            stage,
+            entry,
+            history,
+            offset,
+            edited,
+            contradicted,
+            troubled_before,
+        });
+    }
+    let entry = entry?;
+    let plan = entry.record.as_ref().map(|record| &record.plan);
+    let units = plan.map_or(entry.slot.labels.units.len(), |plan| plan.units.len());
+    let progress = Cow::Owned(Progress::of_slot(&entry.slot, units));
+    let edited = edited_by_others(plan, &progress, &cluster.world);
+    // While somebody carries the change out, the lists may be older than its journal.
+    let is_abandoned = entry.missing_owner().is_some();
+    let contradicted = if is_abandoned { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
+    Some(ShownChange {
+        plan,
+        progress,
+        reached: 0,
+        stage: None,
+        entry: Some(entry),
+        history,
+        offset,
+        edited,
+        contradicted,
+        troubled_before: None,
+    })
+}
+
+/// Returns the index of the unit under the cursor, if tasks of it may have failed.
+fn failed_unit(model: &Model, screen: &ChangeScreenState) -> Option<usize> {
+    let seen = shown(model, screen)?;
+    let unit = screen.unit.or(seen.focus())?;
+    let progress = seen.progress.units.get(unit)?;
+    (!matches!(progress.state, UnitState::Untouched | UnitState::Done)).then_some(unit)
+}
+
+/// Returns the first known task that ran and failed with the image that the unit brings.
+fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Option<FailedTaskLog> {
+    let seen = shown(model, screen)?;
+    let planned = seen.plan?.units.get(unit)?;
+    let began = seen.progress.begun;
+    let world = &model.clusters.get(screen.cluster)?.world;
+    let is_its = |task: &&Task| {
+        // A task without an exit code has no container, and so no log.
+        task.failed() && task.exit_code.is_some() && task.image == planned.to.image && task.since >= began
+    };
+    let tasks = world.tasks(&planned.service_id);
+    let task = tasks.iter().filter(is_its).min_by_key(|task| task.since)?;
+    let is_first = tasks.iter().any(|other| other.slot == task.slot && other.created < began);
+    let node = task.node.as_ref().and_then(|node| world.nodes.get(node)).map(|node| clean(&node.hostname));
+    let slot = task.slot.map(|slot| format!("slot {slot}"));
+    let name = slot.into_iter().chain(node).collect::<Vec<_>>().join(" on ");
+    Some(FailedTaskLog { unit, task: task.id.clone(), name, error: clean(&task.error), is_first, lines: None })
+}
+
+pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<TextDialog> {
+    let seen = shown(model, screen)?;
+    let at = screen.unit.or(seen.focus()).unwrap_or(0);
+    let unit = seen.progress.units.get(at)?;
+    let mut lines = Vec::new();
+    let planned = seen.plan.and_then(|plan| plan.units.get(at));
+    if let Some(planned) = planned {
+        let (from, to) = in_full(planned);
+        lines.extend([format!("from     {from}"), format!("to       {to}")]);
+    }
+    lines.push(format!("state    {}", unit.state.label()));
+    if let Some((why, hint)) = &unit.failure {
+        lines.extend([format!("failed   {}", clean(why)), format!("hint     {}", clean(hint))]);
+    }
+    for (name, text) in [("engine", &unit.update), ("pending", &unit.waits)] {
+        if !text.is_empty() {
+            lines.push(format!("{name:<8} {}", clean(text)));
+        }
+    }
+    for task in &unit.tasks {
+        lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
+    }
+    lines.push(format!("by       {}", clean(&seen.progress.by)));
+    let title = planned.map_or_else(|| format!("unit {}", at + 1), |unit| clean(&unit.service));
+    Some(TextDialog { title, lines, top: 0 })
+}

@@ -7,51 +7,46 @@
 //!  ● 1  n1 on host-2   17.9 → 18.3@ab12   ✓ check 0.2s  ✓ update 02:15:01  ◐ converge 00:24  · settle
 //! ```
 
-mod advance_bar;
-mod attention;
 mod outcome;
 mod unit;
-mod unit_list;
 
+use std::ops::Range;
 use std::time::Duration;
 
+use pinnace_core::change::{OperatorCommand, Question, image_at, stuck, unit_name};
+use pinnace_core::journal::UnitState;
+use pinnace_core::plan::{NodeAction, UnitAction as Doing, plural};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKind;
+use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::screens::change::lookup::shown;
-use crate::screens::change::state::{
-    ChangeScreenState, ChangeStage, ShownChange, StopRequest, describe, find, image_at, is_offered, target, unit_name,
-};
-use crate::screens::change::unfinished_change_texts;
-use crate::screens::plan::details_view;
-use crate::state::State;
-use pinnace_core::change::{OperatorCommand, Question, stuck};
-use pinnace_core::journal::UnitState;
-use pinnace_core::plan::plural;
-use pinnace_core::plan::{NodeAction, UnitAction as Doing};
-use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::GroupKind;
-use pinnace_core::time::age;
-
-use self::unit_list::UnitList;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::width::{middle, width, wrapped};
+use crate::layout::{ScreenArea, rect};
+use crate::model::advance::{ChangeAdvance, WHOLE};
+use crate::model::changes::{ChangeStage, StopRequest, find, target};
+use crate::model::{Model, unfinished_changes};
+use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, select, window};
+use crate::widgets::unit_details::{self, parts};
+use crate::widgets::width::middle;
+use crate::wrap::{width, wrapped};
 
 /// Draws the change screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &ChangeScreenState) {
-    let Some(seen) = shown(state, screen) else {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {
+    let Some(seen) = shown(model, screen) else {
         let mut pen = LineBuilder::new(theme, usize::from(area.width).saturating_sub(1));
         pen.gap(1).put(StyleRole::Dim, "this change is no longer known here");
         return draw(frame, area, 0, &pen.line());
     };
-    let (area, details) = details_view::parts(area, state, &screen.group);
-    let page = ChangeView::new(area, state, theme, screen, &seen);
+    let (area, details) = unit_details::parts(area, model, &screen.group);
+    let page = ChangeView::new(area, model, theme, screen, &seen);
     let focus = page.focus().unwrap_or(0);
     if let Some((plan, unit)) = seen.plan.and_then(|plan| Some((plan, plan.units.get(focus)?))) {
-        details_view::view(frame, details, theme, |lines| page.details(lines, plan, (focus, unit)));
+        unit_details::view(frame, details, theme, |lines| page.details(lines, plan, (focus, unit)));
     }
     draw(frame, area, 0, &page.title());
     if let Some(bar) = page.bar() {
@@ -70,10 +65,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
     }
 }
 
-pub(crate) use self::unit_list::item_at;
-
 pub(crate) struct ChangeView<'a> {
-    state: &'a State,
+    model: &'a Model,
     theme: &'a Theme,
     seen: &'a ShownChange<'a>,
     screen: &'a ChangeScreenState,
@@ -85,13 +78,13 @@ pub(crate) struct ChangeView<'a> {
 impl<'a> ChangeView<'a> {
     fn new(
         area: Rect,
-        state: &'a State,
+        model: &'a Model,
         theme: &'a Theme,
         screen: &'a ChangeScreenState,
         seen: &'a ShownChange<'a>,
     ) -> Self {
         let room = usize::from(area.width).saturating_sub(1);
-        Self { state, theme, seen, screen, room, tasks: (usize::from(area.height) / 3).max(8) }
+        Self { model: model, theme, seen, screen, room, tasks: (usize::from(area.height) / 3).max(8) }
     }
 
     fn pen(&self) -> LineBuilder<'a> {
@@ -99,7 +92,7 @@ impl<'a> ChangeView<'a> {
     }
 
     fn sign(&self, sign: &'static str, plain: &'static str) -> &'static str {
-        if ascii(self.state) { plain } else { sign }
+        if ascii(self.model) { plain } else { sign }
     }
 
     fn does(&self, at: usize) -> bool {
@@ -131,7 +124,7 @@ impl<'a> ChangeView<'a> {
         let mut text =
             if all == 0 { "no units".to_owned() } else { format!("{done} of {all} {}", plural(all, "unit")) };
         if let (Some(begun), None) = (progress.begun, &progress.ended) {
-            text = format!("{text} · {}", span(self.state.now.since(begun)));
+            text = format!("{text} · {}", span(self.model.now.since(begun)));
         }
         let what = self.seen.plan.map(|plan| format!(" · {}", target(plan))).unwrap_or_default();
         let mut pen = self.pen();
@@ -160,7 +153,7 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Updating, &format!("{text}{}", self.waited()), &mut lines);
             }
             Some(ChangeStage::TakingOver { .. }) => {
-                let text = format!("{} …{}", unfinished_change_texts::takeover(self.seen.entry), self.waited());
+                let text = format!("{} …{}", unfinished_changes::takeover(self.seen.entry), self.waited());
                 self.say(StyleRole::Updating, &text, &mut lines);
             }
             _ => {}
@@ -179,7 +172,7 @@ impl<'a> ChangeView<'a> {
         }
         let is_stopping = matches!(self.seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. }));
         if is_stopping && progress.ended.is_none() && progress.asking.is_none() {
-            let key = self.state.config.keymap.keys_for(KeyContext::Change, Action::Stop);
+            let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Stop);
             let again = key.map(|key| format!("; press {key} again to detach at once")).unwrap_or_default();
             let text = format!("The change stops after the current unit{again}.");
             self.say(StyleRole::Waiting, &text, &mut lines);
@@ -192,17 +185,17 @@ impl<'a> ChangeView<'a> {
 
     /// Returns the time since the change was requested here, once it is a second or more.
     fn waited(&self) -> String {
-        let one = self.state.clusters.get(self.screen.cluster);
+        let one = self.model.clusters.get(self.screen.cluster);
         let since = one.and_then(|one| find(&one.local_changes, &self.screen.id)).map(|local| local.since);
-        let waited = since.map(|since| self.state.now.since(since)).filter(|waited| waited.as_secs() > 0);
+        let waited = since.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
         waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
     }
 
     /// Adds the lines of an unfinished change that does not run here: its holder, and the possible orders by images.
     fn left_open(&self, lines: &mut Vec<Line<'static>>) {
         if let Some(entry) = self.seen.entry {
-            let begun = entry.slot.labels.at.map(|at| format!(", started {} ago", age(self.state.now.since(at))));
-            let (who, more) = unfinished_change_texts::holder(entry, &begun.unwrap_or_default());
+            let begun = entry.slot.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
+            let (who, more) = unfinished_changes::holder(entry, &begun.unwrap_or_default());
             self.say(StyleRole::Waiting, &who, lines);
             if let Some(more) = &more {
                 self.say(StyleRole::Text, more, lines);
@@ -286,7 +279,7 @@ impl<'a> ChangeView<'a> {
                 OperatorCommand::RollBack => Action::Rollback,
                 _ => Action::ResumeKeep,
             };
-            let key = self.state.config.keymap.keys_for(KeyContext::Change, action).map(ToString::to_string);
+            let key = self.model.config.keymap.keys_for(KeyContext::Change, action).map(ToString::to_string);
             let mut first = Some(key.unwrap_or_default());
             for piece in wrapped(&describe(*order, self.seen), self.room.saturating_sub(6)) {
                 let mut pen = self.pen();
@@ -324,4 +317,85 @@ impl<'a> ChangeView<'a> {
 pub(crate) fn span(span: Duration) -> String {
     let seconds = span.as_secs();
     if seconds < 3600 { format!("{:02}:{:02}", seconds / 60, seconds % 60) } else { age(span) }
+}
+
+impl ChangeView<'_> {
+    /// Builds the line that shows how far the change is; `None` unless it runs here and waits for no answer.
+    pub(crate) fn bar(&self) -> Option<Line<'static>> {
+        let progress = &self.seen.progress;
+        let is_moving = self.seen.is_running() && progress.ended.is_none() && progress.asking.is_none();
+        // What was reached is being undone.
+        let is_moving = is_moving && !progress.units.iter().any(|unit| unit.state == UnitState::RollingBack);
+        let plan = self.seen.plan.filter(|_| is_moving)?;
+        let settle = Duration::from_secs(self.model.config.settings.settle_seconds.into());
+        let advance = ChangeAdvance::of(plan, progress, (self.model.now, settle));
+        let share = advance.share.max(self.seen.reached);
+        let cells = (self.room / 3).min(40);
+        let full = usize::try_from(share * cells as u64 / WHOLE).unwrap_or(0).min(cells);
+        let mut pen = self.pen();
+        pen.gap(1).put(StyleRole::Accent, &self.sign("━", "=").repeat(full));
+        pen.put(StyleRole::Dim, &self.sign("─", "-").repeat(cells - full));
+        pen.gap(1).put(StyleRole::Text, &format!("{:>3} %", share * 100 / WHOLE));
+        if advance.all_tasks > 0 {
+            pen.put(StyleRole::Dim, &format!(" · {} of {} new tasks run", advance.tasks, advance.all_tasks));
+        }
+        if let Some(last) = advance.last {
+            pen.put(StyleRole::Dim, &format!(" · the last unit took {}", span(last)));
+        }
+        Some(pen.line())
+    }
+}
+
+/// Returns the index of the unit under the cursor, and of the one in this row.
+pub(crate) fn item_at(model: &Model, screen: &ChangeScreenState, body: ScreenArea, row: u16) -> Option<(usize, usize)> {
+    let (area, _) = parts(rect(body), model, &screen.group);
+    let seen = shown(model, screen)?;
+    let page = ChangeView::new(area, model, &model.config.theme, screen, &seen);
+    let list = page.list(area, page.notes().len());
+    let line = list.top + usize::from(row.checked_sub(list.area.y).filter(|row| *row < list.area.height)?);
+    Some((page.focus().unwrap_or(0), list.units.iter().position(|unit| unit.contains(&line))?))
+}
+
+/// The units of a change, laid out in lines.
+pub(crate) struct UnitList {
+    pub area: Rect,
+    pub lines: Vec<Line<'static>>,
+    /// The lines of each unit.
+    pub units: Vec<Range<usize>>,
+    /// The first line shown.
+    pub top: usize,
+}
+
+impl ChangeView<'_> {
+    /// Returns the index of the unit whose tasks are listed.
+    pub(crate) fn focus(&self) -> Option<usize> {
+        self.screen.unit.or(self.seen.focus())
+    }
+
+    /// Returns the first row below the title and the bar.
+    pub(crate) fn first_row(&self) -> usize {
+        if self.bar().is_some() { 3 } else { 2 }
+    }
+
+    /// Builds the lines above the units: the outcome and the open question.
+    pub(crate) fn notes(&self) -> Vec<Line<'static>> {
+        self.verdict().into_iter().chain(self.question()).collect()
+    }
+
+    /// Lays the units out below this number of notes.
+    pub(crate) fn list(&self, area: Rect, notes: usize) -> UnitList {
+        let above = self.first_row() + notes + usize::from(notes > 0);
+        let above = u16::try_from(above).unwrap_or(2).min(area.height);
+        let area = Rect { y: area.y + above, height: area.height - above, ..area };
+        let (mut lines, mut units, focus) = (Vec::new(), Vec::new(), self.focus());
+        for (at, unit) in self.seen.progress.units.iter().enumerate() {
+            let from = lines.len();
+            self.unit(at, unit, focus == Some(at), &mut lines);
+            units.push(from..lines.len());
+        }
+        self.foot(&mut lines);
+        let chosen = focus.and_then(|at| units.get(at)).cloned().unwrap_or_default();
+        let top = window(&chosen, usize::from(area.height), lines.len());
+        UnitList { area, lines, units, top }
+    }
 }

@@ -1,33 +1,31 @@
 //! The view of clusters and nodes: a left pane if the width allows it, else
 //! one line, or the whole body while focused.
 
+use pinnace_core::history::{ConditionOrigin, node_conditions};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Node, NodeState};
+use pinnace_core::world::{ConnectionState, Degradation};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::screens::fleet::marks;
-use crate::screens::fleet::marks_view;
+use crate::model::clusters::ClusterState;
+use crate::model::nodes::tasks_on;
+use crate::model::{Model, ago};
 use crate::screens::fleet::order::NodeOrder;
-use crate::screens::fleet::row_view::ago;
-use crate::screens::fleet::state::FocusedPane;
-use crate::state::{ClusterState, State};
-use crate::update::nodes;
-use pinnace_core::history::{ConditionOrigin, node_conditions};
-use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
-use pinnace_core::world::{ConnectionState, Degradation};
-
+use crate::screens::fleet::{FleetState, FocusedPane, marks, marks_view, nodes};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::symbols as signs;
+use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::{middle, width};
+use crate::widgets::width::middle;
+use crate::wrap::width;
 
 /// The width of the column with the names of nodes, in cells.
 const NAME: usize = 23;
 
 /// Draws the left pane: clusters above, nodes below.
-pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let room = usize::from(area.width).saturating_sub(2);
     let mut at = 0;
     let title = |frame: &mut Frame<'_>, at: usize, text: &str| {
@@ -39,12 +37,12 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
     title(frame, at, "CLUSTERS");
     at += 1;
     // Many clusters leave half of the pane to the nodes.
-    let count = state.clusters.count();
+    let count = model.clusters.count();
     let page = count.min((usize::from(area.height) / 2).max(1));
-    let focused = state.fleet.pane == FocusedPane::Clusters;
-    let chosen = state.clusters.place(if focused { state.fleet.cluster } else { state.active });
+    let focused = fleet.pane == FocusedPane::Clusters;
+    let chosen = model.clusters.place(if focused { fleet.cluster } else { model.active });
     let top = (chosen + 1).saturating_sub(page);
-    for (index, (id, cluster)) in state.clusters.iter().enumerate().skip(top).take(page) {
+    for (index, (id, cluster)) in model.clusters.iter().enumerate().skip(top).take(page) {
         let mut pen = LineBuilder::new(theme, room);
         let hidden = count - index;
         if index + 1 == top + page && hidden > 1 && index != chosen {
@@ -53,28 +51,28 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
             at += 1;
             break;
         }
-        let marker = if id == state.active { signs::fold(false, ascii(state)) } else { " " };
+        let marker = if id == model.active { symbols::fold(false, ascii(model)) } else { " " };
         pen.gap(1).put(StyleRole::Accent, marker).gap(1);
-        let (sign, role, text) = reach(cluster, ascii(state));
+        let (sign, role, text) = reach(cluster, ascii(model));
         pen.put(StyleRole::Text, &middle(&clean(cluster.title()), room.saturating_sub(6 + width(&text))));
         pen.until(room.saturating_sub(width(&text) + 2)).put(role, sign).gap(1).put(role, &text);
         draw(frame, list, at, &pen.line());
-        if focused && id == state.fleet.cluster {
+        if focused && id == fleet.cluster {
             select(frame, list, at, 1, theme, true);
         }
         at += 1;
     }
     at += 1;
-    let nodes = nodes(state);
-    let order = match state.fleet.node_order {
+    let nodes = nodes(model, fleet);
+    let order = match fleet.node_order {
         NodeOrder::Trouble => String::new(),
         order => format!(" by {order}"),
     };
-    let marked = marks::count_of_nodes(state).map(|count| format!("  {}", count.text)).unwrap_or_default();
+    let marked = marks::count_of_nodes(model, fleet).map(|count| format!("  {}", count.text)).unwrap_or_default();
     title(frame, at, &format!("NODES{order}{marked}"));
     at += 1;
     let page = usize::from(area.height).saturating_sub(at);
-    let top = if state.fleet.pane == FocusedPane::Nodes { (state.fleet.node + 1).saturating_sub(page) } else { 0 };
+    let top = if fleet.pane == FocusedPane::Nodes { (fleet.node + 1).saturating_sub(page) } else { 0 };
     for (index, node) in nodes.iter().enumerate().skip(top).take(page) {
         if index + 1 < nodes.len() && index + 1 == top + page {
             let mut pen = LineBuilder::new(theme, room);
@@ -82,9 +80,9 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
             draw(frame, list, at, &pen.line());
             break;
         }
-        draw(frame, list, at, &short_line(node, state, theme, room));
-        marks_view::row(frame, list, at, marks::share_of_node(state, node), (state, theme));
-        if state.fleet.pane == FocusedPane::Nodes && index == state.fleet.node {
+        draw(frame, list, at, &short_line(node, model, theme, room));
+        marks_view::row(frame, list, at, marks::share_of_node(fleet, node), (model, theme));
+        if fleet.pane == FocusedPane::Nodes && index == fleet.node {
             select(frame, list, at, 1, theme, true);
         }
         at += 1;
@@ -92,17 +90,17 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &The
 }
 
 /// Returns a node's symbol, word and role; that it is well is not known while its cluster does not answer.
-fn sign_of(node: &Node, state: &State) -> (&'static str, &'static str, StyleRole) {
-    match signs::node(node, ascii(state)) {
-        (_, word, StyleRole::Ok) if matches!(state.world().link, ConnectionState::Lost { .. }) => {
+fn sign_of(node: &Node, model: &Model) -> (&'static str, &'static str, StyleRole) {
+    match symbols::node(node, ascii(model)) {
+        (_, word, StyleRole::Ok) if matches!(model.world().link, ConnectionState::Lost { .. }) => {
             ("?", word, StyleRole::Unknown)
         }
         known => known,
     }
 }
 
-fn short_line(node: &Node, state: &State, theme: &Theme, room: usize) -> ratatui::text::Line<'static> {
-    let (sign, word, role) = sign_of(node, state);
+fn short_line(node: &Node, model: &Model, theme: &Theme, room: usize) -> ratatui::text::Line<'static> {
+    let (sign, word, role) = sign_of(node, model);
     let what = if !word.is_empty() {
         word
     } else if node.leader {
@@ -112,7 +110,7 @@ fn short_line(node: &Node, state: &State, theme: &Theme, room: usize) -> ratatui
     };
     // The host name comes first: the origin is shown as far as there is room beside it.
     let space = room.saturating_sub(4 + width(&clean(&node.hostname)));
-    let what = &condition(node, state, space).unwrap_or_else(|| what.to_owned());
+    let what = &condition(node, model, space).unwrap_or_else(|| what.to_owned());
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(1).put(role, sign).gap(1);
     let most = room.saturating_sub(4 + width(what));
@@ -124,13 +122,13 @@ fn short_line(node: &Node, state: &State, theme: &Theme, room: usize) -> ratatui
 
 /// Describes the condition of a node that takes no tasks in up to `space` cells: `drained 2h · ann`, or less. If the node was
 /// found so, the age is the least: `drained 2h+`. `None` if no age is known or fits.
-fn condition(node: &Node, state: &State, space: usize) -> Option<String> {
-    let condition = node_conditions(state.world(), node).into_iter().next()?;
+fn condition(node: &Node, model: &Model, space: usize) -> Option<String> {
+    let condition = node_conditions(model.world(), node).into_iter().next()?;
     let at = condition.since()?;
     let since = match condition.origin {
-        ConditionOrigin::Found(_) if state.now.since(at).as_secs() < 60 => condition.label.clone(),
-        ConditionOrigin::Found(_) => format!("{} {}+", condition.label, ago(state, at)),
-        _ => format!("{} {}", condition.label, ago(state, at)),
+        ConditionOrigin::Found(_) if model.now.since(at).as_secs() < 60 => condition.label.clone(),
+        ConditionOrigin::Found(_) => format!("{} {}+", condition.label, ago(model, at)),
+        _ => format!("{} {}", condition.label, ago(model, at)),
     };
     let by = Some(condition.by()).filter(|by| !by.is_empty()).map(|by| format!("{since} · {by}"));
     by.into_iter().chain([since]).find(|text| width(text) <= space)
@@ -145,7 +143,7 @@ fn reach(cluster: &ClusterState, ascii: bool) -> (&'static str, StyleRole, Strin
     let limit = world.degradation();
     let is_blocked = limit.as_ref().is_some_and(Degradation::blocks_changes);
     if let (ConnectionState::Live, Some((worst, text)), false) = (&world.link, cluster.trouble(), is_blocked) {
-        return (signs::state(worst, ascii), signs::state_role(worst), text);
+        return (symbols::state(worst, ascii), symbols::state_role(worst), text);
     }
     if let Some(limit) = limit {
         let role = if is_blocked { StyleRole::Failing } else { StyleRole::Waiting };
@@ -163,26 +161,26 @@ fn reach(cluster: &ClusterState, ascii: bool) -> (&'static str, StyleRole, Strin
 }
 
 /// Draws the nodes as one line, those in trouble first, and the other clusters behind them if there is room.
-pub fn line(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn line(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let room = usize::from(area.width);
-    let key = state.config.keymap.keys_for(KeyContext::Fleet, Action::NextPane).map(ToString::to_string);
+    let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::NextPane).map(ToString::to_string);
     let key_of_nodes = key.unwrap_or_default();
-    let needed = cells_of_other_clusters(state);
+    let needed = cells_of_other_clusters(model);
     // The other clusters are worth more than the key that leads to the nodes.
-    let nodes = nodes(state);
-    let with_key = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, room), state);
-    let without = nodes_line(&nodes, "", LineBuilder::new(theme, room), state);
+    let nodes = nodes(model, fleet);
+    let with_key = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, room), model);
+    let without = nodes_line(&nodes, "", LineBuilder::new(theme, room), model);
     let has_clusters = needed > 0 && without.room() >= needed;
     let mut pen = if has_clusters && with_key.room() < needed { without } else { with_key };
     if has_clusters {
-        put_other_clusters(&mut pen, state, room);
+        put_other_clusters(&mut pen, model, room);
     } else if needed > 0 {
         // Without room for them, the way to them is named.
-        let key = state.config.keymap.keys_for(KeyContext::Fleet, Action::PreviousPane).map(ToString::to_string);
+        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::PreviousPane).map(ToString::to_string);
         let key = key.unwrap_or_default();
         let heading = "  CLUSTERS ";
         let left = room.saturating_sub(width(heading) + width(&key) + 1);
-        pen = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, left), state);
+        pen = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, left), model);
         let mut clusters = LineBuilder::new(theme, room - left);
         clusters.put(StyleRole::TableHeader, heading).put(StyleRole::Key, &key);
         let cells = u16::try_from(left).unwrap_or(0).min(area.width);
@@ -192,13 +190,13 @@ pub fn line(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     draw(frame, area, 0, &pen.line());
 }
 
-fn nodes_line<'a>(nodes: &[&Node], key: &str, mut pen: LineBuilder<'a>, state: &State) -> LineBuilder<'a> {
+fn nodes_line<'a>(nodes: &[&Node], key: &str, mut pen: LineBuilder<'a>, model: &Model) -> LineBuilder<'a> {
     pen.gap(1).put(StyleRole::TableHeader, "NODES");
     if !key.is_empty() {
         pen.gap(1).put(StyleRole::Key, key);
     }
     for (index, node) in nodes.iter().enumerate() {
-        let (sign, word, role) = sign_of(node, state);
+        let (sign, word, role) = sign_of(node, model);
         let word = if word.is_empty() && node.leader { "leader" } else { word };
         let name = middle(&clean(&node.hostname), 20);
         let needed = 4 + width(&name) + 1 + width(word);
@@ -220,49 +218,49 @@ fn nodes_line<'a>(nodes: &[&Node], key: &str, mut pen: LineBuilder<'a>, state: &
 }
 
 /// Returns the clusters that are not shown, each with its name and state.
-fn other_clusters(state: &State) -> impl Iterator<Item = (String, (&'static str, StyleRole, String))> {
-    let others = state.clusters.iter().filter(|(id, _)| *id != state.active);
-    others.map(|(_, one)| (clean(one.title()), reach(one, ascii(state))))
+fn other_clusters(model: &Model) -> impl Iterator<Item = (String, (&'static str, StyleRole, String))> {
+    let others = model.clusters.iter().filter(|(id, _)| *id != model.active);
+    others.map(|(_, one)| (clean(one.title()), reach(one, ascii(model))))
 }
 
 /// Returns the width of the other clusters with their heading and the space before it; 0 without any.
-fn cells_of_other_clusters(state: &State) -> usize {
-    let cells: usize = other_clusters(state).map(|(name, (_, _, text))| width(&name) + width(&text) + 5).sum();
+fn cells_of_other_clusters(model: &Model) -> usize {
+    let cells: usize = other_clusters(model).map(|(name, (_, _, text))| width(&name) + width(&text) + 5).sum();
     if cells == 0 { 0 } else { cells + 13 }
 }
 
 /// Appends the other clusters at the end of the line.
-fn put_other_clusters(pen: &mut LineBuilder<'_>, state: &State, room: usize) {
-    let cells = cells_of_other_clusters(state) - 4;
-    let key = state.config.keymap.keys_for(KeyContext::Fleet, Action::PreviousPane).map(ToString::to_string);
+fn put_other_clusters(pen: &mut LineBuilder<'_>, model: &Model, room: usize) {
+    let cells = cells_of_other_clusters(model) - 4;
+    let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::PreviousPane).map(ToString::to_string);
     let key = key.map(|key| format!(" {key}")).filter(|key| pen.room() >= cells + 4 + width(key)).unwrap_or_default();
     pen.until(room.saturating_sub(cells + width(&key))).put(StyleRole::TableHeader, "CLUSTERS");
     pen.put(StyleRole::Key, &key);
-    for (name, (sign, role, text)) in other_clusters(state) {
+    for (name, (sign, role, text)) in other_clusters(model) {
         pen.gap(2).put(role, sign).gap(1).put(StyleRole::Text, &name).gap(1).put(role, &text);
     }
 }
 
 /// Draws the focused one of clusters and nodes as a table over the whole body.
-pub fn full(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let room = usize::from(area.width);
-    let clusters = state.fleet.pane == FocusedPane::Clusters;
-    let (of_clusters, of_nodes) = (clusters_table(state, room), nodes_table(state, room));
+    let clusters = fleet.pane == FocusedPane::Clusters;
+    let (of_clusters, of_nodes) = (clusters_table(model, room), nodes_table(model, fleet, room));
     draw(frame, area, 0, &if clusters { of_clusters.heading(theme) } else { of_nodes.heading(theme) });
     if !clusters {
-        marks_view::count(frame, area, marks::count_of_nodes(state), theme, NAME);
+        marks_view::count(frame, area, marks::count_of_nodes(model, fleet), theme, NAME);
     }
     let list = Rect { y: area.y + 1, height: area.height.saturating_sub(1), ..area };
     let page = usize::from(list.height);
     let (chosen, len) = if clusters {
-        (state.clusters.place(state.fleet.cluster), state.clusters.count())
+        (model.clusters.place(fleet.cluster), model.clusters.count())
     } else {
-        (state.fleet.node, state.world().nodes.len())
+        (fleet.node, model.world().nodes.len())
     };
     let top = (chosen + 1).saturating_sub(page);
-    let all = nodes(state);
+    let all = nodes(model, fleet);
     for at in top..len.min(top + page) {
-        let cluster = state.clusters.at(at).and_then(|id| state.clusters.get(id)).filter(|_| clusters);
+        let cluster = model.clusters.at(at).and_then(|id| model.clusters.get(id)).filter(|_| clusters);
         let line = match (cluster, all.get(at)) {
             (Some(cluster), _) => of_clusters.line(cluster, theme),
             (None, Some(node)) => of_nodes.line(node, theme),
@@ -270,7 +268,7 @@ pub fn full(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         };
         draw(frame, list, at - top, &line);
         if let Some(node) = all.get(at).filter(|_| !clusters) {
-            marks_view::row(frame, list, at - top, marks::share_of_node(state, node), (state, theme));
+            marks_view::row(frame, list, at - top, marks::share_of_node(fleet, node), (model, theme));
         }
         if at == chosen {
             select(frame, list, at - top, 1, theme, true);
@@ -278,13 +276,13 @@ pub fn full(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     }
 }
 
-fn clusters_table(state: &State, room: usize) -> TableColumns<'_, ClusterState> {
+fn clusters_table(model: &Model, room: usize) -> TableColumns<'_, ClusterState> {
     let name = Column::left("CLUSTERS", 23, |pen, cluster: &ClusterState, _| {
-        let (sign, role, _) = reach(cluster, ascii(state));
+        let (sign, role, _) = reach(cluster, ascii(model));
         pen.put(role, sign).gap(1).column(StyleRole::Text, &clean(cluster.title()), 20);
     });
     let link = Column::left("STATE", 16, |pen, cluster: &ClusterState, cells| {
-        let (_, role, text) = reach(cluster, ascii(state));
+        let (_, role, text) = reach(cluster, ascii(model));
         pen.column(role, &text, cells - 1);
     });
     let endpoint = Column::rest("ENDPOINT", |pen, cluster: &ClusterState| {
@@ -298,28 +296,28 @@ fn clusters_table(state: &State, room: usize) -> TableColumns<'_, ClusterState> 
     TableColumns::new(room, vec![name.after(1), link, endpoint])
 }
 
-fn nodes_table(state: &State, room: usize) -> TableColumns<'_, Node> {
+fn nodes_table<'a>(model: &'a Model, fleet: &'a FleetState, room: usize) -> TableColumns<'a, Node> {
     let order = |order: NodeOrder, ascends| {
-        if state.fleet.node_order == order { signs::order(ascends, ascii(state)) } else { "" }
+        if fleet.node_order == order { symbols::order(ascends, ascii(model)) } else { "" }
     };
     let name = Column::left("NODES", NAME, |pen, node: &Node, _| {
-        let (sign, _, role) = sign_of(node, state);
+        let (sign, _, role) = sign_of(node, model);
         pen.put(role, sign).gap(1).column(StyleRole::Text, &middle(&clean(&node.hostname), 20), 20);
     });
     let role = Column::left("ROLE", 9, |pen, node: &Node, cells| {
         pen.column(StyleRole::Text, if node.leader { "leader" } else { node.role.as_str() }, cells);
     });
     let standing = Column::left("STATE", 18, |pen, node: &Node, cells| {
-        let (_, word, role) = signs::node(node, ascii(state));
+        let (_, word, role) = symbols::node(node, ascii(model));
         let word = if word.is_empty() { node.availability.as_str() } else { word };
-        let text = condition(node, state, cells - 1).unwrap_or_else(|| word.to_owned());
+        let text = condition(node, model, cells - 1).unwrap_or_else(|| word.to_owned());
         pen.column(role, &text, cells);
     });
     let tasks = Column::right("TASKS", 5, |node: &Node| {
         // Nobody knows what still runs on a node that does not respond.
         let text = match node.state {
-            NodeState::Ready if !state.world().knows_running() => "…".to_owned(),
-            NodeState::Ready => tasks_on(state, node).to_string(),
+            NodeState::Ready if !model.world().knows_running() => "…".to_owned(),
+            NodeState::Ready => tasks_on(model, node).to_string(),
             _ => "?".to_owned(),
         };
         (StyleRole::Text, text)
@@ -327,7 +325,7 @@ fn nodes_table(state: &State, room: usize) -> TableColumns<'_, Node> {
     let has_platform = room >= 80;
     let heading = if has_platform { "ENGINE     PLATFORM" } else { "ENGINE" };
     let about = Column::rest(heading, move |pen, node: &Node| {
-        let (_, _, role) = signs::node(node, ascii(state));
+        let (_, _, role) = symbols::node(node, ascii(model));
         // A node's problem is more important than its engine and platform.
         if !node.state_message.is_empty() {
             // The engine writes `heartbeat failure for node in "unknown" state`.
@@ -344,14 +342,4 @@ fn nodes_table(state: &State, room: usize) -> TableColumns<'_, Node> {
     let tasks = tasks.sorted(order(NodeOrder::Tasks, false));
     let about = about.after(2).sorted(order(NodeOrder::Engine, true));
     TableColumns::new(room, vec![name, role, standing, tasks, about])
-}
-
-/// Counts the tasks that run on a node. Those that are to stop count only where it matters that they are still there: on a
-/// node that is drained, or does not respond. One that came back has not reported their end yet.
-pub(crate) fn tasks_on(state: &State, node: &Node) -> usize {
-    let world = state.world();
-    let tasks = world.services.keys().flat_map(|id| world.tasks(id));
-    let is_left = node.state != NodeState::Ready || node.availability == Availability::Drain;
-    let runs = |task: &&Task| task.state == TaskState::Running && (is_left || task.desired <= TaskState::Complete);
-    tasks.filter(runs).filter(|task| task.node.as_deref() == Some(&node.id)).count()
 }

@@ -2,16 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::action::Action;
-use crate::availability::Unavailable;
-use crate::clusters::ClusterId;
-use crate::dialogs::image_picker::update as image_picker;
-use crate::dialogs::state::FooterInputPurpose;
-use crate::dialogs::update::open_empty_line;
-use crate::screens::fleet::marks::{self, describe};
-use crate::screens::fleet::state::FocusedPane;
-use crate::screens::plan::update::open_all;
-use crate::state::State;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::name_list::join_names;
@@ -19,6 +9,15 @@ use pinnace_core::plan::{DriftResolution, Goal, RedeployImage, ReplicaTarget, Sc
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
+
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::unavailable::Unavailable;
+use crate::prompts::FooterInputPurpose;
+use crate::screens::fleet::marks::{self, describe};
+use crate::screens::fleet::{FleetState, FocusedPane};
+use crate::screens::{Intent, Resolution, commands};
 
 /// The most services that a notice names for one reason.
 const NAMED: usize = 3;
@@ -41,28 +40,18 @@ pub(crate) fn changes_services(action: Action) -> bool {
     )
 }
 
-/// Returns whether an action is meant for the marked services, and not for the row under the cursor.
-pub(crate) fn is_for_marks(state: &State, action: Action) -> bool {
-    changes_services(action) && has_marks(state)
-}
-
 /// Returns whether services are marked, so that actions are meant for them, also if they were deleted.
-pub(crate) fn has_marks(state: &State) -> bool {
-    let is_on_rows = state.screens.is_empty() && state.fleet.pane == FocusedPane::Services;
-    is_on_rows && marks::marked_services(state) > 0
-}
-
-/// Returns whether an action is one that the marks are mostly for; the footer shows these first.
-pub(crate) fn is_main(state: &State, action: Action) -> bool {
-    matches!(action, Action::Rollback | Action::Redeploy | Action::PickImage) && has_marks(state)
+pub(crate) fn has_marks(model: &Model, fleet: &FleetState) -> bool {
+    let is_on_rows = model.is_at_home() && fleet.pane == FocusedPane::Services;
+    is_on_rows && marks::marked_services(model, fleet) > 0
 }
 
 /// Returns the label of an action that is meant for the marked services.
-pub(crate) fn label(state: &State, action: Action, room: usize) -> String {
-    let existing = marks::services(state).count();
-    let count = if existing == 0 { marks::marked_services(state) } else { existing };
+pub(crate) fn label(model: &Model, fleet: &FleetState, action: Action) -> String {
+    let existing = marks::services(model, fleet).count();
+    let count = if existing == 0 { marks::marked_services(model, fleet) } else { existing };
     // The title names the marks already.
-    let services = if room < 100 { count.to_string() } else { describe(count, "service") };
+    let services = if model.size.width < 100 { count.to_string() } else { describe(count, "service") };
     match action {
         Action::PickImage => format!("change image of {services}"),
         Action::ToPin => format!("{services} to pin"),
@@ -72,8 +61,8 @@ pub(crate) fn label(state: &State, action: Action, room: usize) -> String {
 }
 
 /// Checks whether an action on the marked services is possible. The footer asks for each frame, so no goal is made here.
-pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailable> {
-    let groups = marks::by_group(state);
+pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> Result<(), Unavailable> {
+    let groups = marks::by_group(model, fleet);
     let services = || groups.values().flat_map(BTreeMap::values);
     if groups.is_empty() {
         return Err(Unavailable::MarksGone);
@@ -86,7 +75,7 @@ pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailab
     match action {
         Action::PickImage => {
             let is_known = |(cluster, group): &(ClusterId, GroupKey)| {
-                let world = &state.clusters[*cluster].world;
+                let world = &model.clusters[*cluster].world;
                 world.knows_journal() && world.history(group).pins().is_ok()
             };
             if groups.keys().all(is_known) { Ok(()) } else { Err(Unavailable::Reading) }
@@ -94,7 +83,7 @@ pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailab
         Action::ToPin | Action::AcceptDrift => {
             let mut ids =
                 groups.iter().flat_map(|((cluster, _), services)| services.keys().map(move |id| (*cluster, id)));
-            let has_any = ids.any(|(cluster, id)| has_drifted(state, cluster, id));
+            let has_any = ids.any(|(cluster, id)| model.clusters[cluster].drifted.contains_key(*id));
             if has_any { Ok(()) } else { Err(Unavailable::NoDrift) }
         }
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => {
@@ -105,56 +94,21 @@ pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailab
     }
 }
 
-/// Returns whether a service of a cluster has another image than its pin.
-fn has_drifted(state: &State, cluster: ClusterId, id: &str) -> bool {
-    state.fleet.list_of(cluster, state.active).is_some_and(|list| list.summary.drifted.contains_key(id))
-}
-
 fn cannot_scale(service: &Service) -> Unavailable {
     let why = forbids_scaling(service).unwrap_or("it cannot be scaled");
     Unavailable::Obstacle(format!("{}: {why}", clean(&service.name)))
-}
-
-/// Opens the plans of an action on the marked services, or asks for what they need first.
-pub(crate) fn run(state: &mut State, action: Action) {
-    match action {
-        Action::PickImage => image_picker::open(state),
-        Action::SetReplicas => open_empty_line(state, FooterInputPurpose::Replicas),
-        Action::Rollback => roll_back(state),
-        _ => {
-            if let Ok(goals) = goals(state, action) {
-                open_marked(state, goals);
-            }
-        }
-    }
-}
-
-/// Opens the plans for the goals of one action on the marked services, and names the clusters that are left out.
-pub(crate) fn open_marked(state: &mut State, goals: Vec<(ClusterId, Goal)>) {
-    let repeated = if has_marks(state) { marks::repeated(state) } else { BTreeMap::new() };
-    let name = |cluster: ClusterId| clean(state.clusters[cluster].title());
-    let names: BTreeSet<ClusterId> = repeated.values().copied().collect();
-    let names: Vec<String> = names.into_iter().map(name).collect();
-    let left_out: Vec<String> = repeated.keys().copied().map(name).collect();
-    open_all(state, goals);
-    if !left_out.is_empty() {
-        let (names, left_out) = (join_names(&names, NAMED), join_names(&left_out, NAMED));
-        let text = format!("planned in {names} only: {left_out} has the same swarm id and services");
-        let hint = format!("if {left_out} is a copy, apply this plan, then press the key again: its marks stay");
-        state.say(Severity::Warning, text, hint);
-    }
 }
 
 /// The most marked services whose rollback targets are looked up before the key is pressed.
 const MOST_LOOKED_UP: usize = 20;
 
 /// Returns the queries that show which marked services of a cluster have a rollback target.
-pub(crate) fn target_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    if !has_marks(state) || marks::marked_services(state) > MOST_LOOKED_UP {
+pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<FactQuery> {
+    if !has_marks(model, fleet) || marks::marked_services(model, fleet) > MOST_LOOKED_UP {
         return BTreeSet::new();
     }
-    let one = &state.clusters[cluster];
-    let groups = marks::by_group(state).into_iter().filter(|((of, _), _)| *of == cluster);
+    let one = &model.clusters[cluster];
+    let groups = marks::by_group(model, fleet).into_iter().filter(|((of, _), _)| *of == cluster);
     let searches = groups.flat_map(|((_, group), services)| {
         services.into_values().map(move |service| way_back(&one.world, &one.facts, &group, service))
     });
@@ -164,11 +118,11 @@ pub(crate) fn target_queries(state: &State, cluster: ClusterId) -> BTreeSet<Fact
         .collect()
 }
 
-/// Plans the rollback of the marked services that have a target, or may have one, and says why the others are left out.
-fn roll_back(state: &mut State) {
+/// Returns the goals for the rollback of the marked services that have a target, or may have one, and says why the others are left out.
+fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let (mut unknown, mut rolled_back, mut left_out) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for ((cluster, group), services) in marks::by_group(state) {
-        let one = &state.clusters[cluster];
+    for ((cluster, group), services) in marks::by_group(model, fleet) {
+        let one = &model.clusters[cluster];
         for service in services.into_values() {
             match way_back(&one.world, &one.facts, &group, service) {
                 TargetSearch::Found(_) | TargetSearch::Needs(_) => continue,
@@ -179,7 +133,7 @@ fn roll_back(state: &mut State) {
         }
     }
     let is_wanted = |cluster, service: &Service| !left_out.contains(&(cluster, service.id.clone()));
-    let goals = of_groups(state, is_wanted, |group, scope| Goal::Back { group, scope, to: None });
+    let goals = of_groups(model, fleet, is_wanted, |group, scope| Goal::Back { group, scope, to: None });
     if !left_out.is_empty() {
         let reasons =
             [(unknown, "no earlier image is known to have run well in"), (rolled_back, "already rolled back:")];
@@ -190,52 +144,40 @@ fn roll_back(state: &mut State) {
             _ => format!("{} left out", describe(left_out.len(), "service")),
         };
         let hint = "clear the marks, and press B on a service to choose an image";
-        state.say(Severity::Warning, format!("{outcome}: {}", reasons.join("; ")), hint);
+        model.say(Severity::Warning, format!("{outcome}: {}", reasons.join("; ")), hint);
     }
-    open_marked(state, goals);
-}
-
-/// Plans the typed number or difference for each marked service, and closes its line; an error if it does not fit one of them.
-pub(crate) fn set_replicas(state: &mut State, text: &str) -> Result<(), String> {
-    let goals = match scaled(state, |now| ReplicaTarget::read(text, now)) {
-        Err(Unavailable::Obstacle(why)) => return Err(why),
-        goals => goals,
-    };
-    state.modal = None;
-    if let Ok(goals) = goals {
-        open_marked(state, goals);
-    }
-    Ok(())
+    goals
 }
 
 /// Returns the goal for each group of the marked services.
-fn goals(state: &State, action: Action) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
+fn goals(model: &Model, fleet: &FleetState, action: Action) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
     match action {
-        Action::ScaleUp => scaled(state, |now| match now {
+        Action::ScaleUp => scaled(model, fleet, |now| match now {
             0 => Ok(ReplicaTarget::Start),
             _ => Ok(ReplicaTarget::Count(now.saturating_add(1))),
         }),
-        Action::ScaleDown => scaled(state, |now| Ok(ReplicaTarget::Count(now.saturating_sub(1)))),
+        Action::ScaleDown => scaled(model, fleet, |now| Ok(ReplicaTarget::Count(now.saturating_sub(1)))),
         Action::ToPin | Action::AcceptDrift => {
             let how = if action == Action::ToPin { DriftResolution::Back } else { DriftResolution::Accept };
-            let is_wanted = |cluster, service: &Service| has_drifted(state, cluster, &service.id);
-            let goals = of_groups(state, is_wanted, |group, scope| Goal::Drift { group, scope, how });
+            let is_wanted = |cluster, service: &Service| model.clusters[cluster].drifted.contains_key(&service.id);
+            let goals = of_groups(model, fleet, is_wanted, |group, scope| Goal::Drift { group, scope, how });
             if goals.is_empty() { Err(Unavailable::NoDrift) } else { Ok(goals) }
         }
         _ => {
             let by = RedeployImage::Same;
-            Ok(of_groups(state, |_, _| true, |group, scope| Goal::Redeploy { group, scope, by }))
+            Ok(of_groups(model, fleet, |_, _| true, |group, scope| Goal::Redeploy { group, scope, by }))
         }
     }
 }
 
 /// Returns the goal for each group of the marked services that are wanted, made from the scope of these services.
 fn of_groups(
-    state: &State,
+    model: &Model,
+    fleet: &FleetState,
     is_wanted: impl Fn(ClusterId, &Service) -> bool,
     goal: impl Fn(GroupKey, Scope) -> Goal,
 ) -> Vec<(ClusterId, Goal)> {
-    let scoped = marks::by_group(state).into_iter().filter_map(|((cluster, group), services)| {
+    let scoped = marks::by_group(model, fleet).into_iter().filter_map(|((cluster, group), services)| {
         let wanted = services.values().filter(|service| is_wanted(cluster, service));
         let mut names = wanted.map(|service| service.name.clone());
         let (first, rest) = (names.next()?, names.collect::<Vec<_>>());
@@ -251,11 +193,12 @@ fn of_groups(
 
 /// Returns the goals that set the replicas of the marked services, by the number that each has now.
 fn scaled(
-    state: &State,
+    model: &Model,
+    fleet: &FleetState,
     target: impl Fn(u64) -> Result<ReplicaTarget, String>,
 ) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
     let mut goals = Vec::new();
-    for ((cluster, group), services) in marks::by_group(state) {
+    for ((cluster, group), services) in marks::by_group(model, fleet) {
         let mut replicas = BTreeMap::new();
         for service in services.into_values() {
             let ServiceMode::Replicated(now) = service.mode else {
@@ -267,4 +210,53 @@ fn scaled(
         goals.push((cluster, Goal::Scale { group, replicas }));
     }
     Ok(goals)
+}
+
+/// The actions that the marks are mostly for; the footer shows these first.
+pub(super) const MAIN: &[Action] = &[Action::Rollback, Action::Redeploy, Action::PickImage];
+
+/// Works out the plans of an action on the marked services, or what they need first.
+pub(super) fn run(model: &mut Model, fleet: &FleetState, action: Action) -> Resolution {
+    let goals = match action {
+        Action::PickImage => return pick_image(model, fleet),
+        Action::SetReplicas => return Ok(Intent::Prompt { what: FooterInputPurpose::Replicas, before: None }),
+        Action::Rollback => roll_back(model, fleet),
+        _ => goals(model, fleet, action)?,
+    };
+    warn_of_copies(model, fleet);
+    Ok(Intent::Plan(goals))
+}
+
+fn pick_image(model: &Model, fleet: &FleetState) -> Resolution {
+    let mut targets = Vec::new();
+    for ((cluster, group), services) in marks::by_group(model, fleet) {
+        for service in services.into_values() {
+            targets.push(commands::pin_of(model, cluster, group.clone(), service)?);
+        }
+    }
+    let name = describe(targets.len(), "service");
+    Ok(Intent::PickImage { targets, name })
+}
+
+/// Names the clusters that the plans for the marked services leave out.
+pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
+    let repeated = if has_marks(model, fleet) { marks::repeated(model, fleet) } else { BTreeMap::new() };
+    if repeated.is_empty() {
+        return;
+    }
+    let name = |cluster: ClusterId| clean(model.clusters[cluster].title());
+    let names: BTreeSet<ClusterId> = repeated.values().copied().collect();
+    let names: Vec<String> = names.into_iter().map(name).collect();
+    let left_out: Vec<String> = repeated.keys().copied().map(name).collect();
+    let (names, left_out) = (join_names(&names, NAMED), join_names(&left_out, NAMED));
+    let text = format!("planned in {names} only: {left_out} has the same swarm id and services");
+    let hint = format!("if {left_out} is a copy, apply this plan, then press the key again: its marks stay");
+    model.say(Severity::Warning, text, hint);
+}
+
+/// Plans the typed number or difference for each marked service; an error if it does not fit one of them.
+pub(crate) fn set_replicas(model: &mut Model, fleet: &FleetState, text: &str) -> Resolution {
+    let goals = scaled(model, fleet, |now| ReplicaTarget::read(text, now))?;
+    warn_of_copies(model, fleet);
+    Ok(Intent::Plan(goals))
 }

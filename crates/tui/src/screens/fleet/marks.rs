@@ -2,24 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::action::Action;
-use crate::availability::Unavailable;
-use crate::clusters::ClusterId;
-use crate::screens::fleet::cluster_lists::{ClusterList, lists, place, rows, select};
-use crate::screens::fleet::rows::FleetRow;
-use crate::screens::fleet::state::FocusedPane;
-use crate::screens::fleet::update::nodes;
-use crate::state::State;
 use pinnace_core::plan::plural;
 use pinnace_core::swarm::{GroupKey, Node, Service};
 
-/// The marked services and nodes, by their ids: the marks stay while rows are folded, filtered or sorted. They also stay when their
-/// service or node is deleted: without them, the next key would act on the row under the cursor, which nobody meant.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Marks {
-    pub services: BTreeSet<String>,
-    pub nodes: BTreeSet<String>,
-}
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::unavailable::Unavailable;
+use crate::screens::fleet::cluster_lists::{ClusterList, Marks, lists, place, rows, select};
+use crate::screens::fleet::rows::FleetRow;
+use crate::screens::fleet::{FleetState, FocusedPane, nodes};
 
 /// The share of a row's services that is marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,13 +22,6 @@ pub(crate) enum MarkedShare {
     Some,
     /// All of them.
     All,
-}
-
-impl Marks {
-    /// Returns whether nothing is marked.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.services.is_empty() && self.nodes.is_empty()
-    }
 }
 
 /// The number of marks, in words.
@@ -52,16 +37,19 @@ pub(crate) struct MarkCount {
 pub(crate) type MarkedGroups<'a> = BTreeMap<(ClusterId, GroupKey), BTreeMap<&'a str, &'a Service>>;
 
 /// Iterates over the clusters whose marks an action is meant for: the one that is shown, or all of them.
-pub(super) fn marked_lists(state: &State) -> impl Iterator<Item = (ClusterId, &ClusterList)> {
-    let shown = state.clusters.iter().filter(|(cluster, _)| state.fleet.all_clusters || *cluster == state.active);
-    shown.filter_map(|(cluster, _)| Some((cluster, state.fleet.list_of(cluster, state.active)?)))
+pub(super) fn marked_lists<'a>(
+    model: &'a Model,
+    fleet: &'a FleetState,
+) -> impl Iterator<Item = (ClusterId, &'a ClusterList)> {
+    let shown = model.clusters.iter().filter(|(cluster, _)| model.all_clusters || *cluster == model.active);
+    shown.filter_map(|(cluster, _)| Some((cluster, fleet.list_of(cluster, model.active)?)))
 }
 
 /// Returns the marked services by their groups, each in the cluster where it is marked. Of a service that is marked under two names
 /// of one swarm, only the first counts: it would be changed twice.
-pub(crate) fn by_group(state: &State) -> MarkedGroups<'_> {
+pub(crate) fn by_group<'a>(model: &'a Model, fleet: &'a FleetState) -> MarkedGroups<'a> {
     let mut groups = MarkedGroups::new();
-    for (cluster, service, _) in marked(state).filter(|(_, _, first)| first.is_none()) {
+    for (cluster, service, _) in marked(model, fleet).filter(|(_, _, first)| first.is_none()) {
         groups.entry((cluster, GroupKey::of(service))).or_default().insert(&service.id, service);
     }
     groups
@@ -69,16 +57,19 @@ pub(crate) fn by_group(state: &State) -> MarkedGroups<'_> {
 
 /// Returns the clusters with marked services that do not count, each with the cluster in which they are marked as well. A restored
 /// or copied swarm reports the id of its original, so the two may be different swarms.
-pub(crate) fn repeated(state: &State) -> BTreeMap<ClusterId, ClusterId> {
-    marked(state).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
+pub(crate) fn repeated(model: &Model, fleet: &FleetState) -> BTreeMap<ClusterId, ClusterId> {
+    marked(model, fleet).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
 }
 
 /// Iterates over the marked services that exist, with their clusters, and with the earlier cluster that has the same service of the
 /// same swarm marked, if any.
-fn marked(state: &State) -> impl Iterator<Item = (ClusterId, &Service, Option<ClusterId>)> {
+fn marked<'a>(
+    model: &'a Model,
+    fleet: &'a FleetState,
+) -> impl Iterator<Item = (ClusterId, &'a Service, Option<ClusterId>)> {
     let mut known = BTreeMap::new();
-    let services = marked_lists(state).flat_map(|(cluster, list)| {
-        let world = &state.clusters[cluster].world;
+    let services = marked_lists(model, fleet).flat_map(|(cluster, list)| {
+        let world = &model.clusters[cluster].world;
         let services = list.marks.services.iter().filter_map(|id| world.services.get(id));
         services.map(move |service| (cluster, world.engine.swarm.as_str(), service))
     });
@@ -89,69 +80,68 @@ fn marked(state: &State) -> impl Iterator<Item = (ClusterId, &Service, Option<Cl
 }
 
 /// Returns the ids of the marked services that still exist.
-pub(crate) fn services(state: &State) -> impl Iterator<Item = &String> {
-    marked_lists(state).flat_map(|(cluster, list)| {
-        let services = &state.clusters[cluster].world.services;
+pub(crate) fn services<'a>(model: &'a Model, fleet: &'a FleetState) -> impl Iterator<Item = &'a String> {
+    marked_lists(model, fleet).flat_map(|(cluster, list)| {
+        let services = &model.clusters[cluster].world.services;
         list.marks.services.iter().filter(|id| services.contains_key(*id))
     })
 }
 
 /// Counts the marked services, deleted ones included.
-pub(crate) fn marked_services(state: &State) -> usize {
-    marked_lists(state).map(|(_, list)| list.marks.services.len()).sum()
+pub(crate) fn marked_services(model: &Model, fleet: &FleetState) -> usize {
+    marked_lists(model, fleet).map(|(_, list)| list.marks.services.len()).sum()
 }
 
 /// Returns whether anything is marked.
-pub(crate) fn any(state: &State) -> bool {
-    marked_lists(state).any(|(_, list)| !list.marks.is_empty())
+pub(crate) fn any(model: &Model, fleet: &FleetState) -> bool {
+    marked_lists(model, fleet).any(|(_, list)| !list.marks.is_empty())
 }
 
 /// Removes the marks.
-pub(super) fn clear(state: &mut State) {
-    for cluster in marked_lists(state).map(|(cluster, _)| cluster).collect::<Vec<_>>() {
-        state.fleet.list_mut(cluster, state.active).marks = Marks::default();
+pub(super) fn clear(model: &Model, fleet: &mut FleetState) {
+    for cluster in marked_lists(model, fleet).map(|(cluster, _)| cluster).collect::<Vec<_>>() {
+        fleet.list_mut(cluster, model.active).marks = Marks::default();
     }
 }
 
 /// Returns whether a service of a cluster passes the filter.
-pub(super) fn passes(state: &State, cluster: ClusterId, service: &Service) -> bool {
-    let (one, filter) = (&state.clusters[cluster], &state.fleet.filter);
-    let list = state.fleet.list_of(cluster, state.active);
-    let has_drifted = || list.is_some_and(|list| list.summary.drifted.contains_key(&service.id));
+pub(super) fn passes(model: &Model, fleet: &FleetState, cluster: ClusterId, service: &Service) -> bool {
+    let (one, filter) = (&model.clusters[cluster], &fleet.filter);
+    let has_drifted = || one.drifted.contains_key(&service.id);
     filter.passes_cluster(one.names())
         && filter.passes((&one.world, &one.facts), &GroupKey::of(service), service, has_drifted)
 }
 
 /// Returns the ids of a cluster's services that pass the filter.
-fn passing(state: &State, cluster: ClusterId) -> BTreeSet<String> {
-    let services = state.clusters[cluster].world.services.values();
-    services.filter(|service| passes(state, cluster, service)).map(|service| service.id.clone()).collect()
+fn passing(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<String> {
+    let services = model.clusters[cluster].world.services.values();
+    services.filter(|service| passes(model, fleet, cluster, service)).map(|service| service.id.clone()).collect()
 }
 
 /// Returns the ids of a cluster's services that are marked together: those that pass the filter. A flat list leaves healthy ones
 /// out, which nobody means who marks all that it shows.
-fn all_services(state: &State, cluster: ClusterId, list: &ClusterList) -> BTreeSet<String> {
-    if state.fleet.is_flat() {
+fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &ClusterList) -> BTreeSet<String> {
+    if fleet.is_flat(model) {
         return list.rows.iter().filter_map(|row| row.service()?.service.clone()).collect();
     }
-    passing(state, cluster)
+    passing(model, fleet, cluster)
 }
 
 /// Returns the ids of the services that a row of a cluster stands for: its own, else those of its group or cluster that pass
 /// the filter. The heading of a cluster does not stand for rows above it, where a flat list has what is wrong. A line in place of
 /// others stands for the ones left out.
-fn services_of(state: &State, cluster: ClusterId, row: &FleetRow) -> BTreeSet<String> {
-    let world = &state.clusters[cluster].world;
-    let rows = || state.fleet.list_of(cluster, state.active).into_iter().flat_map(|list| list.rows.iter());
+fn services_of(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> BTreeSet<String> {
+    let world = &model.clusters[cluster].world;
+    let rows = || fleet.list_of(cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
     let of_group = |group: &GroupKey| -> BTreeSet<String> {
-        let passing = world.members(group).filter(|service| passes(state, cluster, service));
+        let passing = world.members(group).filter(|service| passes(model, fleet, cluster, service));
         passing.map(|service| service.id.clone()).collect()
     };
     let listed = || rows().filter_map(|row| row.service()?.service.clone()).collect::<BTreeSet<String>>();
     match row {
         FleetRow::Cluster(_) => {
             let above = rows().take_while(|row| !matches!(row, FleetRow::Cluster(_)));
-            &passing(state, cluster) - &above.filter_map(|row| row.service()?.service.clone()).collect()
+            &passing(model, fleet, cluster) - &above.filter_map(|row| row.service()?.service.clone()).collect()
         }
         FleetRow::Service(row) => row.service.clone().into_iter().collect(),
         FleetRow::Group(row) => of_group(&row.group),
@@ -166,14 +156,14 @@ fn services_of(state: &State, cluster: ClusterId, row: &FleetRow) -> BTreeSet<St
 }
 
 /// Returns how many of the services of a cluster's row are marked.
-pub(crate) fn share(state: &State, cluster: ClusterId, row: &FleetRow) -> MarkedShare {
-    let Some(marks) = state.fleet.list_of(cluster, state.active).map(|list| &list.marks.services) else {
+pub(crate) fn share(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> MarkedShare {
+    let Some(marks) = fleet.list_of(cluster, model.active).map(|list| &list.marks.services) else {
         return MarkedShare::None;
     };
     if marks.is_empty() {
         return MarkedShare::None;
     }
-    let services = services_of(state, cluster, row);
+    let services = services_of(model, fleet, cluster, row);
     match services.iter().filter(|id| marks.contains(*id)).count() {
         0 => MarkedShare::None,
         count if count == services.len() => MarkedShare::All,
@@ -183,20 +173,20 @@ pub(crate) fn share(state: &State, cluster: ClusterId, row: &FleetRow) -> Marked
 
 /// Describes the marks of the services, for the title: `3 marked`, how many of them were deleted, and how many others are not
 /// shown: the filter hides them, or a flat list leaves them out because they are healthy now.
-pub(crate) fn count(state: &State) -> Option<MarkCount> {
+pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
     let (mut all, mut deleted, mut hidden) = (0, 0, 0);
-    for (cluster, list) in marked_lists(state).filter(|(_, list)| !list.marks.services.is_empty()) {
-        let listed: Option<BTreeSet<&String>> = state.fleet.is_flat().then(|| {
+    for (cluster, list) in marked_lists(model, fleet).filter(|(_, list)| !list.marks.services.is_empty()) {
+        let listed: Option<BTreeSet<&String>> = fleet.is_flat(model).then(|| {
             let rows = list.rows.iter().filter_map(FleetRow::service);
             rows.filter_map(|row| row.service.as_ref()).collect()
         });
         all += list.marks.services.len();
         for id in &list.marks.services {
-            match state.clusters[cluster].world.services.get(id) {
+            match model.clusters[cluster].world.services.get(id) {
                 None => deleted += 1,
                 Some(service) => {
                     let is_listed = listed.as_ref().is_none_or(|listed| listed.contains(id));
-                    hidden += usize::from(!is_listed || !passes(state, cluster, service));
+                    hidden += usize::from(!is_listed || !passes(model, fleet, cluster, service));
                 }
             }
         }
@@ -213,29 +203,30 @@ fn describe_marks(all: usize, notes: &[(usize, &str)]) -> MarkCount {
 }
 
 /// Returns whether a node is marked.
-pub(crate) fn share_of_node(state: &State, node: &Node) -> MarkedShare {
-    if state.fleet.list.marks.nodes.contains(&node.id) { MarkedShare::All } else { MarkedShare::None }
+pub(crate) fn share_of_node(fleet: &FleetState, node: &Node) -> MarkedShare {
+    if fleet.list.marks.nodes.contains(&node.id) { MarkedShare::All } else { MarkedShare::None }
 }
 
 /// Describes the marks of the nodes, for the title: `2 marked`.
-pub(crate) fn count_of_nodes(state: &State) -> Option<MarkCount> {
-    let marks = &state.fleet.list.marks.nodes;
-    let removed = marks.iter().filter(|id| !state.world().nodes.contains_key(*id)).count();
+pub(crate) fn count_of_nodes(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
+    let marks = &fleet.list.marks.nodes;
+    let removed = marks.iter().filter(|id| !model.world().nodes.contains_key(*id)).count();
     (!marks.is_empty()).then(|| describe_marks(marks.len(), &[(removed, "removed")]))
 }
 
 /// Checks whether the row under the cursor can be marked, or for `MarkAll` whether there is any.
-pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailable> {
-    match state.fleet.pane {
+pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> Result<(), Unavailable> {
+    match fleet.pane {
         FocusedPane::Clusters => Err(Unavailable::NoService),
         FocusedPane::Nodes => Ok(()),
         FocusedPane::Services if action == Action::MarkAll => {
-            let has_any = lists(state).any(|(cluster, list)| !all_services(state, cluster, list).is_empty());
+            let has_any =
+                lists(model, fleet).any(|(cluster, list)| !all_services(model, fleet, cluster, list).is_empty());
             if has_any { Ok(()) } else { Err(Unavailable::NoRow) }
         }
         FocusedPane::Services => {
-            let row = state.row().ok_or(Unavailable::NoRow)?;
-            match services_of(state, state.active, row).is_empty() {
+            let row = fleet.row().ok_or(Unavailable::NoRow)?;
+            match services_of(model, fleet, model.active, row).is_empty() {
                 false => Ok(()),
                 true if matches!(row, FleetRow::Cluster(_)) => Err(Unavailable::NoService),
                 true => Err(Unavailable::Gone),
@@ -246,53 +237,53 @@ pub(crate) fn is_possible(state: &State, action: Action) -> Result<(), Unavailab
 
 /// Marks the row under the cursor, or removes its mark, and moves to the next row; `MarkAll` marks each service that passes the
 /// filter, of a flat list each one listed, or each node.
-pub(crate) fn run(state: &mut State, action: Action) {
+pub(crate) fn run(model: &mut Model, fleet: &mut FleetState, action: Action) {
     let is_all = action == Action::MarkAll;
-    if state.fleet.pane == FocusedPane::Nodes {
-        let (all, at) = (nodes(state), state.fleet.node);
+    if fleet.pane == FocusedPane::Nodes {
+        let (all, at) = (nodes(model, fleet), fleet.node);
         let ids = all.iter().enumerate().filter(|(index, _)| is_all || *index == at).map(|(_, node)| node.id.clone());
         let ids: BTreeSet<String> = ids.collect();
         let next = all.get(at + 1).filter(|_| !is_all).map(|node| (at + 1, Some(node.id.clone())));
-        let marks = &mut state.fleet.list.marks.nodes;
+        let marks = &mut fleet.list.marks.nodes;
         let are_marked = ids.is_subset(marks);
         toggle(marks, ids, are_marked);
         if let Some(next) = next {
-            (state.fleet.node, state.fleet.node_id) = next;
+            (fleet.node, fleet.node_id) = next;
         }
         return;
     }
     let marked = if is_all {
-        lists(state).map(|(cluster, list)| (cluster, all_services(state, cluster, list))).collect()
+        lists(model, fleet).map(|(cluster, list)| (cluster, all_services(model, fleet, cluster, list))).collect()
     } else {
-        let ids = state.row().map(|row| services_of(state, state.active, row));
-        vec![(state.active, ids.unwrap_or_default())]
+        let ids = fleet.row().map(|row| services_of(model, fleet, model.active, row));
+        vec![(model.active, ids.unwrap_or_default())]
     };
-    let marks = |cluster| state.fleet.list_of(cluster, state.active).map(|list| &list.marks.services);
+    let marks = |cluster| fleet.list_of(cluster, model.active).map(|list| &list.marks.services);
     let are_marked = marked.iter().all(|(cluster, ids)| marks(*cluster).is_some_and(|marks| ids.is_subset(marks)));
     for (cluster, ids) in marked {
-        toggle(&mut state.fleet.list_mut(cluster, state.active).marks.services, ids, are_marked);
+        toggle(&mut fleet.list_mut(cluster, model.active).marks.services, ids, are_marked);
     }
     if !is_all {
-        next_row(state);
+        next_row(model, fleet);
     }
 }
 
 /// Moves to the next row; from the heading of a group past its services, which are marked with it. The heading of a cluster is
 /// left out: the next key would mark everything in it.
-fn next_row(state: &mut State) {
-    let heading = match state.row() {
+fn next_row(model: &mut Model, fleet: &mut FleetState) {
+    let heading = match fleet.row() {
         Some(FleetRow::Cluster(_)) => return,
-        Some(FleetRow::Group(row)) => Some((state.active, row.group.clone())),
+        Some(FleetRow::Group(row)) => Some((model.active, row.group.clone())),
         _ => None,
     };
     let group = |cluster, row: &FleetRow| row.group().map(|group| (cluster, group.clone()));
     let is_next = |(cluster, row): (ClusterId, &FleetRow)| {
         !matches!(row, FleetRow::Cluster(_)) && (heading.is_none() || group(cluster, row) != heading)
     };
-    let below = place(state) + 1;
-    let steps = rows(state).skip(below).position(is_next);
+    let below = place(model, fleet) + 1;
+    let steps = rows(model, fleet).skip(below).position(is_next);
     if let Some(steps) = steps {
-        select(state, below + steps);
+        select(model, fleet, below + steps);
     }
 }
 

@@ -4,16 +4,16 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
+use crate::model::Model;
 use crate::screens::fleet::marks::{MarkCount, MarkedShare};
-use crate::state::State;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw};
-use crate::widgets::width::width;
+use crate::wrap::width;
 
 /// The width of the title of the services, with a blank after it.
 const TITLE: usize = 10;
 
 /// Draws the sign of a row with marked services into its first cell.
-pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedShare, (state, theme): (&State, &Theme)) {
+pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedShare, (model, theme): (&Model, &Theme)) {
     let role = match share {
         MarkedShare::None => return,
         // The heading of a group of which only some are marked.
@@ -21,7 +21,7 @@ pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedSha
         MarkedShare::All => StyleRole::Accent,
     };
     let mut pen = LineBuilder::new(theme, 1);
-    pen.put(role, sign(ascii(state)));
+    pen.put(role, sign(ascii(model)));
     draw(frame, Rect { width: 1.min(area.width), ..area }, at, &pen.line());
 }
 

@@ -1,22 +1,740 @@
 //! The fleet screen: clusters, nodes and services.
 
-pub mod cluster_lists;
+pub(crate) mod cluster_lists;
 pub(crate) mod cluster_pane;
-pub(crate) mod cluster_row_view;
-pub(crate) mod clusters_and_nodes_view;
+mod clusters_and_nodes_view;
 pub(crate) mod details;
-pub(crate) mod list_parts;
 pub(crate) mod marked_actions;
 pub(crate) mod marks;
-pub(crate) mod marks_view;
+mod marks_view;
+mod mouse;
 pub(crate) mod moved_cursor;
-pub(crate) mod node_pane;
+mod node_pane;
 pub mod order;
-pub(crate) mod placed_rows;
-pub(crate) mod required_queries;
-pub(crate) mod row_motion;
+mod row_motion;
 pub(crate) mod row_view;
 pub mod rows;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use pinnace_core::finding::Severity;
+use pinnace_core::history::{condition_queries, drift};
+use pinnace_core::journal::{ChangeEntry, GroupHistory};
+use pinnace_core::plan::Scope;
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Availability, GroupKey, Node};
+use pinnace_core::time::Time;
+use pinnace_core::world::ConnectionState;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::cluster_lists::GoneRow;
+use self::cluster_lists::{ClusterList, ListPart, ListRoom, rebuild, rebuild_active, rows_on, totals_from};
+use self::cluster_pane::run_on_clusters;
+use self::details::are_beside;
+use self::marked_actions::MAIN;
+use self::mouse::{in_fleet, order_at, pane_at};
+use self::node_pane::{filter_by_node, run_on_nodes};
+use self::order::{FleetOrder, NodeOrder, nodes_in_order};
+use self::row_motion::{has_trouble, moved_by_lines, next_trouble};
+use self::rows::{FleetRow, FleetRowId, Fold, ServiceRow};
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::filter::FleetFilter;
+use crate::layout;
+use crate::layout::{FleetLayout, scrolled};
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::nodes::WatchedNode;
+use crate::model::selection::{PinDocRevision, SelectedImage, SelectedService, Selection};
+use crate::model::service_settings::network_queries;
+use crate::model::timeline::HistoryScope;
+use crate::model::unavailable::Unavailable;
+use crate::model::{Model, Notice, banner};
+use crate::msg::Effect;
+use crate::prompts::{FooterInputPurpose, TextDialog};
+use crate::screens::{
+    ActionOutcome, Click, Destination, FooterPlace, Intent, Resolution, Screen, commands, local_if, resolve_common,
+};
+
+/// Returns the neighbour of the present order; after the last the first.
+fn next_order<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
+    let at = all.iter().position(|one| *one == now).unwrap_or(0);
+    all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
+}
+
+/// Sorts the focused pane by the next or the previous column, and says by which.
+pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: bool) {
+    let text = if fleet.pane == FocusedPane::Nodes {
+        fleet.node_order = next_order(NodeOrder::ALL, fleet.node_order, forward);
+        format!("nodes: {}", fleet.node_order.help())
+    } else {
+        let order = next_order(FleetOrder::ALL, fleet.order, forward);
+        return sort_services(model, fleet, order);
+    };
+    say_order(model, fleet, text);
+}
+
+/// Sorts the services, and says how.
+pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: FleetOrder) {
+    fleet.order = order;
+    let groups = if fleet.is_flat(model) { "" } else { "; groups stay together" };
+    say_order(model, fleet, format!("services: {}{groups}", order.help()));
+}
+
+fn say_order(model: &mut Model, fleet: &mut FleetState, text: String) {
+    rebuild(model, fleet);
+    // Not worth a place among the messages.
+    model.notice = Some(Notice { at: model.now, severity: Severity::Info, text, hint: String::new() });
+}
+
+/// Keeps the cursor on its node when the order of the nodes changed.
+pub(crate) fn hold_node(model: &Model, fleet: &mut FleetState) {
+    let nodes = nodes(model, fleet);
+    let held = fleet.node_id.as_ref().and_then(|id| nodes.iter().position(|node| node.id == *id));
+    let at = held.unwrap_or(fleet.node).min(nodes.len().saturating_sub(1));
+    let id = nodes.get(at).map(|node| node.id.clone());
+    (fleet.node, fleet.node_id) = (at, id);
+}
+
+/// A pane of the fleet screen.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum FocusedPane {
+    #[default]
+    Services,
+    Clusters,
+    Nodes,
+}
+
+/// The state of the fleet screen.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a choice or a condition of its own")]
+pub struct FleetState {
+    /// The focused pane.
+    pub pane: FocusedPane,
+    /// The selected row, in the list of the active cluster; `None` selects the first row in trouble, or else the first row,
+    /// until the first lists had time to arrive.
+    pub cursor: Option<FleetRowId>,
+    /// The selected row with its cluster, while a screen of another cluster is open.
+    pub(crate) below: Option<(ClusterId, Option<FleetRowId>)>,
+    /// The index at which the selected row was last: it is looked for there first.
+    pub(crate) at: usize,
+    /// The row that went from under the cursor last, without a key since.
+    pub(crate) gone: Option<GoneRow>,
+    /// The time at which rows were first seen.
+    pub since: Option<Time>,
+    /// The first line shown.
+    pub top: usize,
+    pub filter: FleetFilter,
+
+    /// True if the list of all clusters is flat: what is wrong in any of them, the worst first.
+    pub flat: bool,
+    /// The list of the active cluster.
+    pub list: ClusterList,
+    /// The lists of the other clusters, as far as they were shown.
+    pub(crate) other_lists: BTreeMap<ClusterId, ClusterList>,
+    /// The clusters whose lists are on the screen, from top to bottom.
+    pub(crate) listed: Vec<ClusterId>,
+    /// The parts of these lists, from top to bottom.
+    pub(crate) parts: Vec<ListPart>,
+    /// The room that the lists were built for.
+    pub(crate) room: ListRoom,
+    /// True while an operator waits for the next frame: few rows are built that are not on it.
+    pub(crate) is_awaited: bool,
+    /// The column by which the services are sorted.
+    pub order: FleetOrder,
+    /// The column by which the nodes are sorted.
+    pub node_order: NodeOrder,
+    /// True if the operator hid the nodes.
+    pub nodes_hidden: bool,
+    /// The cluster under the cursor of the clusters pane.
+    pub cluster: ClusterId,
+    /// The index of the node under the cursor, in display order.
+    pub node: usize,
+    /// The id of that node: the cursor stays on it when the order changes.
+    pub node_id: Option<String>,
+    /// The node whose details stand beside the list, with the report on it.
+    pub node_details: Option<WatchedNode>,
+}
+
+/// Returns the place of the row to select without a choice: the first service in trouble, else the first unfinished
+/// change, else the first service if a filter is set, else the first row.
+pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clone), filter: &FleetFilter) -> usize {
+    let failing = |row: &FleetRow| row.service().is_some_and(|row| row.state.is_trouble());
+    let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
+    // An operator who filters looks for a service, not for its group.
+    let service = || rows.clone().position(|row| row.service().is_some() && !filter.is_empty());
+    first().or_else(service).unwrap_or(0)
+}
+
+impl FleetState {
+    /// Returns whether the rows of all clusters stand in one flat list.
+    pub(crate) fn is_flat(&self, model: &Model) -> bool {
+        model.all_clusters && self.flat
+    }
+
+    /// Returns the row under the cursor, if there is one.
+    pub fn row(&self) -> Option<&FleetRow> {
+        self.list.rows.get(self.index())
+    }
+
+    /// Returns the index of the selected row in the list of the active cluster.
+    pub fn index(&self) -> usize {
+        let rows = &self.list.rows;
+        let chosen = self.cursor.as_ref().and_then(|id| rows.place_of(id, self.at));
+        chosen.unwrap_or_else(|| first_choice(&rows.iter(), &self.filter))
+    }
+
+    fn of_rows(&self, active: ClusterId, one: &ClusterState) -> Selection<'static> {
+        let Some(row) = self.list.rows.get(self.index()) else { return Selection::new(active, Unavailable::NoRow) };
+        let selection = Selection::new(active, Unavailable::NoService);
+        let Some(group) = row.group() else { return selection };
+        let selection = selection.with_group(group).with_scope(Scope::Group);
+        let Some(row) = row.service() else { return selection };
+        let id = row.service.clone().filter(|id| one.world.services.contains_key(id));
+        let pins = if id.is_some() { PinDocRevision::InForce } else { PinDocRevision::None };
+        Selection {
+            image: Some(SelectedImage { text: row.image.clone(), service: id.clone(), pins }),
+            service: Some(SelectedService { id, name: row.name.clone(), member: Some(row.member.clone()) }),
+            ..selection.with_scope(Scope::Service(row.name.clone()))
+        }
+    }
+
+    /// Returns the marked nodes, in display order, while the nodes are focused.
+    fn marked_nodes<'a>(&self, model: &'a Model) -> Vec<&'a Node> {
+        if self.pane != FocusedPane::Nodes {
+            return Vec::new();
+        }
+        let nodes = nodes_in_order(model.world(), self.node_order).into_iter();
+        nodes.filter(|node| self.list.marks.nodes.contains(&node.id)).collect()
+    }
+
+    /// Resolves the key that opens the row under the cursor.
+    fn resolve_open(&self, model: &Model, selection: &Selection<'_>) -> Resolution {
+        let cluster = model.active;
+        let destination = match (self.pane, self.row()) {
+            (FocusedPane::Nodes, _) if model.world().nodes.is_empty() => return Err(Unavailable::Reading),
+            (FocusedPane::Nodes, _) => selection.node.clone().map(|id| Destination::Node { cluster, id }),
+            (FocusedPane::Services, None) => return Err(Unavailable::NoRow),
+            (FocusedPane::Services, Some(FleetRow::Service(row))) => Some(match row.service.clone() {
+                Some(id) => Destination::Service { cluster, id, name: row.name.clone(), group: row.group.clone() },
+                // A missing service has no tasks.
+                None => history_at(selection),
+            }),
+            // In a flat list, the row of a group stands for its unfinished change, and not for its services.
+            (FocusedPane::Services, Some(FleetRow::Group(row))) if row.cluster.is_some() => Some(history_at(selection)),
+            _ => None,
+        };
+        Ok(destination.map_or(Intent::Local(Action::Open), Intent::Open))
+    }
+
+    fn can_fold(&self) -> bool {
+        match self.row().filter(|_| self.pane == FocusedPane::Services) {
+            Some(FleetRow::Service(row)) => row.nested,
+            Some(FleetRow::Group(row)) => row.cluster.is_none(),
+            row => row.is_some(),
+        }
+    }
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::Open,
+    Action::Filter,
+    Action::ClearFilter,
+    Action::SortNext,
+    Action::SortPrevious,
+    Action::NextTrouble,
+    Action::PreviousTrouble,
+    Action::Details,
+    Action::Why,
+    Action::NodeActions,
+    Action::Mark,
+    Action::MarkAll,
+    Action::AllClusters,
+    Action::FlatList,
+    Action::ToggleFold,
+    Action::ToggleNodes,
+    Action::DetailsPane,
+    Action::PickImage,
+    Action::Copy,
+    Action::NextPane,
+    Action::PreviousPane,
+    Action::Left,
+    Action::Right,
+];
+
+/// Returns the history of the selected cluster. The cursor stays on what the operator is about.
+fn history_at(selection: &Selection<'_>) -> Destination {
+    Destination::History { cluster: selection.cluster, scope: HistoryScope::All, newest_of: selection.group.clone() }
+}
+
+impl Screen for FleetState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Fleet
+    }
+
+    fn title(&self) -> String {
+        String::new()
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let (active, one) = (model.active, model.cluster());
+        match self.pane {
+            FocusedPane::Services => self.of_rows(active, one),
+            FocusedPane::Clusters => Selection::new(self.cluster, Unavailable::NoService),
+            FocusedPane::Nodes => {
+                let node = nodes_in_order(&one.world, self.node_order).get(self.node).map(|node| node.id.clone());
+                // The changes of all nodes share one history, with one way back.
+                let selection = Selection::new(active, Unavailable::NoService).with_group(&GroupKey::nodes());
+                Selection { node, ..selection.with_scope(Scope::Group) }
+            }
+        }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            // Thousands can be marked, so their goals are made only when the key is pressed.
+            _ if marked_actions::changes_services(action) && marked_actions::has_marks(model, self) => {
+                marked_actions::is_possible(model, self, action).map(|()| Intent::Local(action))
+            }
+            Action::Open => self.resolve_open(model, selection),
+            Action::Why => commands::check_pending(model, selection).and_then(|()| self.resolve_open(model, selection)),
+            Action::History => {
+                let change =
+                    selection.group.as_ref().and_then(|group| commands::open_change(model, selection.cluster, group));
+                Ok(change.unwrap_or_else(|| Intent::Open(history_at(selection))))
+            }
+            // In the pane of the clusters, the chosen one may be another than that of the list.
+            Action::Timeline => Ok(Intent::history(selection.cluster, HistoryScope::Everything)),
+            Action::NodeActions if self.pane == FocusedPane::Nodes && !self.list.marks.nodes.is_empty() => {
+                let ids: Vec<_> = self.marked_nodes(model).into_iter().map(|node| node.id.clone()).collect();
+                if ids.is_empty() { Err(Unavailable::MarksGone) } else { Ok(Intent::PickNodeAction(ids)) }
+            }
+            Action::ClearFilter => {
+                let has_any =
+                    self.pane != FocusedPane::Services || marks::any(model, self) || !self.filter.typed().is_empty();
+                local_if(has_any, action, Unavailable::NoFilter)
+            }
+            Action::NextTrouble | Action::PreviousTrouble => {
+                local_if(has_trouble(model, self), action, Unavailable::NothingWrong)
+            }
+            Action::Mark | Action::MarkAll => marks::is_possible(model, self, action).map(|()| Intent::Local(action)),
+            Action::AllClusters | Action::FlatList if model.clusters.count() < 2 => {
+                Err(Unavailable::Obstacle("this console has one cluster".to_owned()))
+            }
+            Action::ToggleFold => local_if(self.can_fold(), action, Unavailable::NothingToFold),
+            Action::Details => {
+                let has_any =
+                    matches!(self.row(), Some(FleetRow::Service(_))) || banner::problem(model, model.active).is_some();
+                local_if(has_any, action, Unavailable::NothingWrong)
+            }
+            Action::DetailsPane => Ok(Intent::Console(action)),
+            Action::Copy => selection.service().map(|_| Intent::Local(action)),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        match action {
+            _ if marked_actions::changes_services(action) => {
+                return marked_actions::run(model, self, action).map_or(ActionOutcome::Handled, ActionOutcome::Then);
+            }
+            Action::Filter => {
+                // From the nodes, the line opens with a filter by the one under the cursor.
+                let before = Some(self.filter.typed().to_owned());
+                filter_by_node(model, self);
+                return ActionOutcome::Then(Intent::Prompt { what: FooterInputPurpose::Filter, before });
+            }
+            Action::NextPane | Action::PreviousPane => next_pane(model, self, action == Action::NextPane),
+            Action::ToggleNodes => {
+                let is_left = self.pane == FocusedPane::Nodes || model.world().nodes.is_empty();
+                self.pane = if is_left { FocusedPane::Services } else { FocusedPane::Nodes };
+                self.nodes_hidden = is_left;
+                hold_node(model, self);
+                rebuild(model, self);
+            }
+            Action::Mark | Action::MarkAll => marks::run(model, self, action),
+            Action::ClearFilter if marks::any(model, self) => marks::clear(model, self),
+            Action::ClearFilter if self.pane != FocusedPane::Services => self.pane = FocusedPane::Services,
+            Action::ClearFilter => {
+                // The cursor stays: the next key must not act on another service than the one just looked at.
+                self.filter = FleetFilter::default();
+                rebuild(model, self);
+            }
+            Action::AllClusters => {
+                cluster_lists::toggle_all(model, self);
+                show_top(model, self);
+            }
+            Action::FlatList => {
+                cluster_lists::toggle_flat(model, self);
+                show_top(model, self);
+            }
+            Action::SortNext | Action::SortPrevious => turn_order(model, self, action == Action::SortNext),
+            Action::Details => return ActionOutcome::Then(Intent::Show(details(model, self))),
+            _ => match self.pane {
+                FocusedPane::Services => return run_on_rows(model, self, action, effects),
+                FocusedPane::Clusters => return run_on_clusters(model, self, action),
+                FocusedPane::Nodes => return run_on_nodes(model, self, action),
+            },
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, self, theme);
+    }
+
+    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
+        let label = match action {
+            _ if has_marks && marked_actions::changes_services(action) => {
+                return Some(marked_actions::label(model, self, action));
+            }
+            Action::Candidates if has_marks => return None,
+            Action::Rollback if is_on_nodes => return Some(commands::undone_node_change(model, selection)),
+            Action::NodeActions if is_on_nodes => match self.marked_nodes(model).len() {
+                0 if commands::selected_node(model, selection).ok()?.availability == Availability::Active => {
+                    return None;
+                }
+                0 => "activate …",
+                count => return Some(format!("drain, pause … {}", marks::describe(count, "node"))),
+            },
+            Action::ClearFilter if marks::any(model, self) => "clear marks",
+            Action::ClearFilter if self.pane != FocusedPane::Services => "services",
+            Action::AllClusters if model.all_clusters => "one cluster",
+            Action::FlatList if self.is_flat(model) => "by cluster",
+            Action::Open if is_on_nodes => "open node",
+            Action::Filter if is_on_nodes => "its services",
+            Action::Open
+                if self.pane == FocusedPane::Services
+                    && matches!(self.row(), Some(FleetRow::Group(row)) if row.open) =>
+            {
+                "fold"
+            }
+            Action::History => "changes",
+            _ => return commands::service_label(model, selection, action),
+        };
+        Some(label.to_owned())
+    }
+
+    fn footer_place(&self, model: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        let is_on_rows = self.pane == FocusedPane::Services;
+        match action {
+            _ if !is_possible && !is_on_rows && model.focus.dialog.is_none() => FooterPlace::Hidden,
+            _ if MAIN.contains(&action) && marked_actions::has_marks(model, self) => FooterPlace::Leading(MAIN),
+            Action::AllClusters | Action::FlatList if !is_possible || !is_on_rows => FooterPlace::Hidden,
+            Action::FlatList if !model.all_clusters => FooterPlace::Hidden,
+            _ => FooterPlace::Usual,
+        }
+    }
+
+    fn names_rollback_target(&self, model: &Model) -> bool {
+        // Marked services each have their own.
+        !marked_actions::has_marks(model, self)
+    }
+
+    fn shown_clusters(&self, _: &Model) -> Vec<ClusterId> {
+        self.listed.clone()
+    }
+
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+        visible(model, self, cluster).filter_map(|row| row.service.clone()).collect()
+    }
+
+    fn wanted_facts(&self, model: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
+        needed(model, self, cluster)
+    }
+
+    fn line(&self, what: FooterInputPurpose) -> Option<&str> {
+        (what == FooterInputPurpose::Filter).then(|| self.filter.typed())
+    }
+
+    fn take_line(&mut self, model: &mut Model, _: FooterInputPurpose, text: &str) {
+        set_filter(model, self, text);
+    }
+
+    fn enter_line(
+        &mut self,
+        model: &mut Model,
+        _: FooterInputPurpose,
+        _: &str,
+        _: &mut Vec<Effect>,
+    ) -> Result<(), String> {
+        cluster_pane::follow_filter(model, self);
+        Ok(())
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        if let Some(order) = order_at(model, self, column, row) {
+            // A second click puts trouble first again.
+            let order = if self.order == order { FleetOrder::Trouble } else { order };
+            sort_services(model, self, order);
+            return None;
+        }
+        pane_at(model, self, column, row)
+            .map(Click::Press)
+            .or_else(|| in_fleet(model, self, column, row).map(Click::item))
+    }
+}
+
+/// Fixes the cursor on its current row, so that the row under an action does not change when rows move.
+pub(crate) fn hold_cursor(fleet: &mut FleetState) {
+    if fleet.cursor.is_none() {
+        fleet.cursor = fleet.row().map(FleetRow::id);
+    }
+}
+
+/// The time in which the first lists arrive; nobody reads the screen and presses a key in it.
+const ARRIVING: Duration = Duration::from_secs(1);
+
+/// Fixes the cursor before new rows are built, once the first lists had time to arrive: later trouble must not move it
+/// between the eye and the key.
+pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
+    // The headings of clusters are listed before anything is known.
+    if cluster_lists::rows(model, fleet).all(|(_, row)| matches!(row, FleetRow::Cluster(_))) {
+        return;
+    }
+    let since = *fleet.since.get_or_insert(model.now);
+    if model.now.since(since) >= ARRIVING {
+        hold_cursor(fleet);
+    }
+}
+
+/// Returns the height of the list in lines.
+pub(crate) fn page(model: &Model, fleet: &FleetState) -> usize {
+    usize::from(parts(model, fleet).list.height)
+}
+
+/// Returns the parts of the screen.
+pub(crate) fn parts(model: &Model, fleet: &FleetState) -> FleetLayout {
+    layout::fleet(model.size, model.body(), !fleet.nodes_hidden, model.details)
+}
+
+/// Scrolls so that the cursor's row is on the screen.
+pub(crate) fn keep_in_view(model: &Model, fleet: &mut FleetState) {
+    let (page, place) = (page(model, fleet), cluster_lists::place(model, fleet));
+    let (all, below) = (totals_from(model, fleet, 0).lines, totals_from(model, fleet, place).lines);
+    let line = all - below;
+    let lines = below - totals_from(model, fleet, place + 1).lines;
+    // The headings above the first service stay visible.
+    let is_heading = |row: &FleetRow| matches!(row, FleetRow::Cluster(_) | FleetRow::Group(_));
+    let is_first = place <= 2 && cluster_lists::rows(model, fleet).take(place).all(|(_, row)| is_heading(row));
+    let cursor = if is_first { (0, line + lines) } else { (line, lines) };
+    let top = scrolled(fleet.top, cursor, page, all);
+    // The second line of a row says nothing without its first.
+    let cut = rows_on(model, fleet, top..top + 1).into_iter().find(|row| row.line < top && row.place != place);
+    fleet.top = cut.map_or(top, |cut| cut.line + cut.row.lines());
+}
+
+/// Scrolls to the top, where the trouble is, if the cursor's row is on the screen then too.
+pub(crate) fn show_top(model: &Model, fleet: &mut FleetState) {
+    let below = totals_from(model, fleet, cluster_lists::place(model, fleet) + 1).lines;
+    if totals_from(model, fleet, 0).lines - below <= page(model, fleet) {
+        fleet.top = 0;
+    }
+}
+
+/// Sets the filter to the text typed so far.
+pub(crate) fn set_filter(model: &mut Model, fleet: &mut FleetState, text: &str) {
+    fleet.filter = FleetFilter::read(text);
+    fleet.cursor = None;
+    rebuild(model, fleet);
+    // A name that was typed in full is meant, also if an image of the same name stands above it.
+    let is_meant = |row: &FleetRow| match row {
+        FleetRow::Group(row) => row.group.name == text.trim(),
+        _ => row.service().is_some_and(|row| [&*row.label, &*row.name].contains(&text.trim())),
+    };
+    let meant = cluster_lists::rows(model, fleet).position(|(_, row)| is_meant(row));
+    if let Some(place) = meant {
+        cluster_lists::select(model, fleet, place);
+    }
+}
+
+fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
+    // The nodes are needed more often than the clusters.
+    let mut panes = vec![FocusedPane::Services];
+    // Before the first lists arrived, the nodes are still to come.
+    if !model.world().nodes.is_empty() || !model.world().is_painted() {
+        panes.push(FocusedPane::Nodes);
+    }
+    if model.clusters.count() > 1 {
+        panes.push(FocusedPane::Clusters);
+    }
+    let at = panes.iter().position(|pane| *pane == fleet.pane).unwrap_or(0);
+    let step = if forward { 1 } else { panes.len() - 1 };
+    fleet.pane = panes[(at + step) % panes.len()];
+    fleet.cluster = model.active;
+    if fleet.pane != FocusedPane::Services && fleet.nodes_hidden {
+        fleet.nodes_hidden = false;
+        rebuild(model, fleet);
+    }
+    hold_node(model, fleet);
+}
+
+fn run_on_rows(model: &mut Model, fleet: &mut FleetState, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+    if let Some(place) = moved_by_lines(model, fleet, action) {
+        cluster_lists::select(model, fleet, place);
+        return ActionOutcome::Handled;
+    }
+    match action {
+        Action::NextTrouble | Action::PreviousTrouble => next_trouble(model, fleet, action == Action::NextTrouble),
+        Action::Open if model.world().link == ConnectionState::Closed => model.clusters[model.active].is_wanted = true,
+        Action::Open | Action::ToggleFold => fold(model, fleet, None),
+        Action::Left => fold(model, fleet, Some(Fold::Closed)),
+        Action::Right => fold(model, fleet, Some(Fold::Open)),
+        Action::Copy => {
+            if let Some(text) = fleet.selection(model).image.map(|image| image.text) {
+                copy(model, &text, effects);
+            }
+        }
+        _ => return ActionOutcome::NotMine,
+    }
+    ActionOutcome::Handled
+}
+
+/// Folds or unfolds the row under the cursor, for a service its group; without `to`, toggles. The left key moves to the
+/// heading above first.
+fn fold(model: &mut Model, fleet: &mut FleetState, to: Option<Fold>) {
+    let Some(row) = fleet.row().cloned() else { return };
+    let flipped = |open: bool| to.unwrap_or(if open { Fold::Closed } else { Fold::Open });
+    let is_below_cluster = model.all_clusters;
+    let lists_all = fleet.is_flat(model) && !fleet.filter.is_empty();
+    let folds = &mut fleet.list.folds;
+    match &row {
+        FleetRow::Cluster(_) if lists_all => {}
+        FleetRow::Cluster(row) => folds.cluster = Some(flipped(row.open)),
+        FleetRow::Group(row) if row.cluster.is_some() && to != Some(Fold::Closed) => {}
+        FleetRow::Group(row) if is_below_cluster && !row.open && to == Some(Fold::Closed) => {
+            fleet.cursor = Some(FleetRowId::Cluster);
+        }
+        FleetRow::Group(row) => {
+            fleet.cursor = Some(FleetRowId::Group(row.group.clone()));
+            folds.groups.insert(row.group.clone(), flipped(row.open));
+        }
+        FleetRow::HiddenServices { group, .. } => {
+            fleet.cursor = Some(FleetRowId::Group(group.clone()));
+            folds.groups.insert(group.clone(), flipped(false));
+        }
+        FleetRow::Service(row) if row.nested && to != Some(Fold::Open) => {
+            fleet.cursor = Some(FleetRowId::Group(row.group.clone()));
+            if to.is_none() {
+                folds.groups.insert(row.group.clone(), Fold::Closed);
+            }
+        }
+        FleetRow::Service(_) if is_below_cluster && to == Some(Fold::Closed) => {
+            fleet.cursor = Some(FleetRowId::Cluster);
+        }
+        FleetRow::Service(_) => {}
+        FleetRow::HiddenGroups { .. } => {
+            folds.rest = Some(flipped(false));
+            let above = fleet.index().checked_sub(1);
+            let before = above.and_then(|at| fleet.list.rows.get(at)).map(FleetRow::id);
+            rebuild_active(model, fleet);
+            let at = before.and_then(|id| fleet.list.rows.iter().position(|row| row.is(&id))).map_or(0, |at| at + 1);
+            fleet.cursor = fleet.list.rows.get(at).map(FleetRow::id);
+        }
+    }
+    rebuild_active(model, fleet);
+}
+
+/// Returns the nodes of the active cluster in display order.
+pub fn nodes<'a>(model: &'a Model, fleet: &'a FleetState) -> Vec<&'a Node> {
+    nodes_in_order(model.world(), fleet.node_order)
+}
+
+/// Builds the text with all details of the row under the cursor.
+fn details(model: &Model, fleet: &FleetState) -> TextDialog {
+    let mut lines = Vec::new();
+    let mut title = String::new();
+    let id = fleet.selection(model).service_id().map(str::to_owned);
+    if let (Some(row), Ok(id)) = (fleet.row().and_then(FleetRow::service), id) {
+        title.clone_from(&row.name);
+        lines.push(format!("image    {}", row.image));
+        if let Some(error) = model.world().health(&id).and_then(|health| health.error.as_ref()) {
+            lines.push(format!("error    {}", clean(&error.text)));
+            if clean(&error.image) != row.image {
+                lines.push(format!("on image {}", clean(&error.image)));
+            }
+        }
+        let service = model.world().services.get(&id);
+        if let Some(drift) = service.and_then(|service| drift::here(model.world(), &row.group, service)) {
+            lines.push(format!("pinned   {}, {}", clean(&drift.due), clean(&drift.key.to_string())));
+            lines.push(format!("drift    {}", clean(&drift.describe())));
+        }
+        let wrong = row.wrong.as_ref();
+        lines.extend(wrong.filter(|wrong| wrong.waits).map(|wrong| format!("pending  {}", wrong.text)));
+        let crashes = model.world().health(&id).and_then(|health| health.crashes.as_ref());
+        lines.extend(crashes.map(|crashes| format!("crashes  {}", clean(&crashes.describe_all()))));
+        lines.extend(wrong.and_then(|wrong| wrong.cause.as_ref()).map(|cause| format!("cause    {cause}")));
+        if let Some(changed) = model.world().health(&id).and_then(|health| health.changed.as_ref()) {
+            let at = changed.at.map_or(String::new(), |at| {
+                format!("   replaced {} {}", at.date(model.offset), at.clock(model.offset))
+            });
+            lines.push(format!("before   {}{at}", clean(&changed.from)));
+        }
+    } else if let Some(row) = fleet.row().and_then(FleetRow::service) {
+        title.clone_from(&row.name);
+        lines.push(format!("last ran {}", row.image));
+        lines.push("The service is gone: the newest change contains it, but the swarm no longer has it.".to_owned());
+    }
+    if title.is_empty() {
+        "current problem".clone_into(&mut title);
+    }
+    TextDialog { title, lines, top: 0 }
+}
+
+/// Returns the service rows of a cluster on the screen.
+pub(crate) fn visible<'a>(
+    model: &'a Model,
+    fleet: &'a FleetState,
+    of: ClusterId,
+) -> impl Iterator<Item = &'a ServiceRow> {
+    let top = fleet.top;
+    let shown = rows_on(model, fleet, top..top + page(model, fleet));
+    shown.into_iter().filter(move |row| row.cluster == of).filter_map(|row| row.row.service())
+}
+
+/// Returns the queries for the newest change records of all groups of a cluster: only they show what is missing or has drifted,
+/// and the totals count that whether or not its row is on the screen. Each is read once, and many in one call. Of the active
+/// cluster, the records that say who drained a node count too.
+pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<FactQuery> {
+    let world = &model.clusters[cluster].world;
+    let exists = |group: &GroupKey| world.members(group).next().is_some();
+    let unread = world.histories().filter_map(newest_unread);
+    let records = unread.filter(|(entry, _)| entry.slot.group().is_some_and(|group| exists(&group)));
+    let mut wants: BTreeSet<FactQuery> = records.map(|(_, change)| FactQuery::Record(change)).collect();
+    if cluster == model.active {
+        wants.extend(condition_queries(world).into_iter().chain(of_details(model, fleet)));
+    }
+    wants
+}
+
+/// The most change records that the details of a row need.
+const RECORDS: usize = 3;
+
+/// Returns the queries for the details of the selected row: its last changes, and the names of its networks.
+fn of_details(model: &Model, fleet: &FleetState) -> BTreeSet<FactQuery> {
+    let Some(group) = fleet.row().and_then(FleetRow::group).filter(|_| are_beside(model, fleet)) else {
+        return BTreeSet::new();
+    };
+    let world = model.world();
+    let newest = world.history(group).newest_first().take(RECORDS).filter(|entry| entry.record.is_none());
+    let mut wants: BTreeSet<_> = newest.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
+    let service = fleet.row().and_then(FleetRow::service).and_then(|row| world.services.get(row.service.as_ref()?));
+    wants.extend(service.map(|service| network_queries(world, service)).unwrap_or_default());
+    wants
+}
+
+/// Returns the newest change of a group with the id of the change whose record is needed and not read yet: the newest one, else that
+/// which set the pins in force.
+fn newest_unread(history: &GroupHistory) -> Option<(&ChangeEntry, String)> {
+    let newest = history.newest()?;
+    if newest.record.is_none() && !history.is_gone(newest) {
+        return Some((newest, newest.slot.change.clone()));
+    }
+    history.pins().err().map(|change| (newest, change.to_owned()))
+}

@@ -3,16 +3,11 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::swarm::{Health, HealthState, Node, NodeState, Role, TaskState};
+use pinnace_core::swarm::{Health, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
 
-use crate::config::named_enum::named;
-use crate::screens::fleet::cluster_lists::rebuild;
-use crate::screens::fleet::rows::{FleetRow, RecentServiceChange};
-use crate::screens::fleet::state::FocusedPane;
-use crate::state::{Notice, State};
-use pinnace_core::finding::Severity;
+use crate::named_enum::named;
 
 named! {
     /// The order of the services. Groups stay together.
@@ -90,61 +85,10 @@ impl FleetOrder {
         }
     }
 
-    /// Returns the place of a row in a flat list. Where the column is equal, what is known now comes before what is old, the
-    /// largest loss first, then the most urgent state, and services of one name stand together.
-    pub(super) fn in_flat_list(self, row: &FleetRow) -> (SortValue, bool, ServiceLoss, HealthState, String) {
-        match row {
-            FleetRow::Service(row) => {
-                let value = self.value(&row.label, row.desired, &row.image, row.since);
-                // An unfinished change of a healthy service is as urgent as one of a group.
-                let is_unfinished = matches!(row.changed, Some(RecentServiceChange::Unfinished(_)));
-                let state = if is_unfinished { row.state.min(HealthState::Updating) } else { row.state };
-                (value, row.is_old, row.loss, state, row.label.to_lowercase())
-            }
-            FleetRow::Group(row) => {
-                let value = self.value(&row.group.name, row.desired, "", None);
-                (value, row.is_old, ServiceLoss::None, HealthState::Updating, row.group.name.to_lowercase())
-            }
-            _ => (SortValue::default(), false, ServiceLoss::None, HealthState::Unknown, String::new()),
-        }
-    }
-
     /// Returns the direction of the values in the column: true if they ascend.
     pub(crate) fn ascends(self) -> bool {
         matches!(self, Self::Name | Self::Image)
     }
-}
-
-/// Returns the neighbour of the present order; after the last the first.
-fn next<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
-    let at = all.iter().position(|one| *one == now).unwrap_or(0);
-    all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
-}
-
-/// Sorts the focused pane by the next or the previous column, and says by which.
-pub(super) fn turn(state: &mut State, forward: bool) {
-    let fleet = &mut state.fleet;
-    let text = if fleet.pane == FocusedPane::Nodes {
-        fleet.node_order = next(NodeOrder::ALL, fleet.node_order, forward);
-        format!("nodes: {}", fleet.node_order.help())
-    } else {
-        let order = next(FleetOrder::ALL, fleet.order, forward);
-        return sort_services(state, order);
-    };
-    say(state, text);
-}
-
-/// Sorts the services, and says how.
-pub(crate) fn sort_services(state: &mut State, order: FleetOrder) {
-    state.fleet.order = order;
-    let groups = if state.fleet.is_flat() { "" } else { "; groups stay together" };
-    say(state, format!("services: {}{groups}", order.help()));
-}
-
-fn say(state: &mut State, text: String) {
-    rebuild(state);
-    // Not worth a place among the messages.
-    state.notice = Some(Notice { at: state.now, severity: Severity::Info, text, hint: String::new() });
 }
 
 /// Returns whether a node takes tasks, and the leader reaches it if it is a manager.

@@ -1,24 +1,28 @@
 //! The view of one fleet row, and the columns of the fleet's table.
 
-use ratatui::text::Line;
-
-use crate::config::{StyleRole, Theme};
-use crate::screens::fleet::cluster_row_view::{self, cluster_cell, cluster_cells};
-use crate::screens::fleet::order::FleetOrder;
-use crate::screens::fleet::rows::{Badge, FleetRow, GroupRow, RecentServiceChange, ServiceProblem, ServiceRow};
-use crate::state::State;
-use pinnace_core::image::short;
-use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::image::{ImageRef, digest_of, short};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::GroupKind;
-use pinnace_core::swarm::HealthState as Health;
+use pinnace_core::swarm::{GroupKind, HealthState, HealthState as Health, NodeState};
 use pinnace_core::time::{Time, age};
+use pinnace_core::world::{ConnectionState, World};
+use ratatui::text::Line;
 
+use crate::action::{Action, KeyContext};
+use crate::config::{StyleRole, Theme};
+use crate::model::badges::Badge;
+use crate::model::banner::problem;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::{Model, ago, ago_in_words};
+use crate::screens::fleet::FleetState;
+use crate::screens::fleet::order::FleetOrder;
+use crate::screens::fleet::rows::{ClusterRow, FleetRow, GroupRow, RecentServiceChange, ServiceProblem, ServiceRow};
+use crate::widgets::counts::counts;
 use crate::widgets::line_builder::{LineBuilder, ascii};
-use crate::widgets::symbols as signs;
+use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::{end, left_middle, middle, right, width};
+use crate::widgets::width::{end, left_middle, middle, right};
+use crate::wrap::width;
 
 /// The fleet's table, and the column widths to which rows outside the table align.
 pub(crate) struct FleetColumns<'a> {
@@ -33,18 +37,21 @@ pub(crate) struct FleetColumns<'a> {
 
 /// The cells before a name: blank, fold sign or indent, state sign, blank.
 const LEAD: usize = 7;
+
 const TASKS: usize = 7;
+
 /// The width of the table from which the state's word and the age are shown.
 const STATE_FROM: usize = 72;
-const DIGEST_FROM: usize = 92;
+
+pub(crate) const DIGEST_FROM: usize = 92;
 
 impl<'a> FleetColumns<'a> {
     /// Lays out the columns for a width of `room` cells.
-    pub(crate) fn of(state: &'a State, room: usize) -> Self {
+    pub(crate) fn of(model: &'a Model, fleet: &'a FleetState, room: usize) -> Self {
         let fixed = LEAD + TASKS + 3;
         let (word, since) = if room >= STATE_FROM { (11, 7) } else { (0, 0) };
         let (digest, from) = if room >= DIGEST_FROM { (9, 9) } else { (0, 0) };
-        let cluster = cluster_cells(state, room);
+        let cluster = cluster_cells(model, fleet, room);
         let left = room.saturating_sub(fixed + word + since + digest + from + cluster);
         // The heading of the last column takes its cells from the images, not from the names.
         // In a flat list, the name of a database stands beside that of its node.
@@ -54,14 +61,14 @@ impl<'a> FleetColumns<'a> {
         let services = LEAD + word + name;
         let tasks = Column::right("TASKS", TASKS, |row| (tasks_role(row), tasks(row)));
         let since = Column::right("SINCE", 7, |row: &ServiceRow| {
-            (StyleRole::Dim, row.since.map(|at| began(state, at, row.since_is_least)).unwrap_or_default())
+            (StyleRole::Dim, row.since.map(|at| began(model, at, row.since_is_least)).unwrap_or_default())
         });
         let sign = |order: FleetOrder| {
-            let is_sorted = state.fleet.order == order;
-            if is_sorted { signs::order(order.ascends(), ascii(state)) } else { "" }
+            let is_sorted = fleet.order == order;
+            if is_sorted { symbols::order(order.ascends(), ascii(model)) } else { "" }
         };
         let name = move |pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize| {
-            name_and_host(pen, row, state, word, cells);
+            name_and_host(pen, row, model, word, cells);
         };
         let mut columns = vec![
             Column::left(" SERVICES", services, name).sorted(sign(FleetOrder::Name)),
@@ -110,11 +117,17 @@ impl<'a> FleetColumns<'a> {
 }
 
 /// Builds the lines of a row.
-pub(crate) fn lines(row: &FleetRow, state: &State, theme: &Theme, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
+pub(crate) fn lines(
+    row: &FleetRow,
+    model: &Model,
+    fleet: &FleetState,
+    theme: &Theme,
+    columns: &FleetColumns<'_>,
+) -> Vec<Line<'static>> {
     match row {
-        FleetRow::Cluster(row) => vec![cluster_row_view::line(row, state, theme, (columns.room, columns.services))],
-        FleetRow::Group(row) => vec![group(row, state, theme, columns)],
-        FleetRow::Service(row) => service(row, state, theme, columns),
+        FleetRow::Cluster(row) => vec![cluster_line(row, model, fleet, theme, (columns.room, columns.services))],
+        FleetRow::Group(row) => vec![group(row, model, theme, columns)],
+        FleetRow::Service(row) => service(row, model, theme, columns),
         FleetRow::HiddenServices { services, .. } => {
             let text = format!("… {services} more {}, all healthy", plural(*services, "service"));
             vec![plain(&text, theme, columns, LEAD)]
@@ -136,16 +149,16 @@ fn plain(text: &str, theme: &Theme, columns: &FleetColumns<'_>, indent: usize) -
     pen.line()
 }
 
-fn group(row: &GroupRow, state: &State, theme: &Theme, columns: &FleetColumns<'_>) -> Line<'static> {
+fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Line<'static> {
     let mut pen = LineBuilder::new(theme, columns.room);
-    let fold = if row.cluster.is_some() { " " } else { signs::fold(row.open, ascii(state)) };
+    let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open, ascii(model)) };
     pen.gap(1).put(StyleRole::Dim, fold).gap(1);
     let trouble = row.state.is_trouble();
     let kind = row.group.kind.as_str();
     let most = columns.services.saturating_sub(5 + kind.len() + 3);
     if !row.open {
         let known = if row.is_old { Health::Unknown } else { row.state };
-        pen.put(signs::state_role(known), signs::state(known, ascii(state))).gap(1);
+        pen.put(symbols::state_role(known), symbols::state(known, ascii(model))).gap(1);
     }
     let role = if row.open { StyleRole::Title } else { StyleRole::Text };
     pen.put(role, &middle(&clean(&row.group.name), most)).gap(1).put(StyleRole::Dim, kind);
@@ -156,7 +169,7 @@ fn group(row: &GroupRow, state: &State, theme: &Theme, columns: &FleetColumns<'_
         pen.put(StyleRole::Waiting, change);
     } else if !row.open && trouble {
         pen.put(
-            signs::state_role(row.state),
+            symbols::state_role(row.state),
             &format!("{} of {} {} unhealthy", row.troubled, row.services, plural(row.services, "service")),
         );
     } else if !row.open {
@@ -171,13 +184,13 @@ fn group(row: &GroupRow, state: &State, theme: &Theme, columns: &FleetColumns<'_
     pen.line()
 }
 
-fn service(row: &ServiceRow, state: &State, theme: &Theme, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
+fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Vec<Line<'static>> {
     let mut lines = vec![columns.table.line(row, theme)];
     let indent = LEAD - 2 + usize::from(columns.word > 0) * 2;
     let room_below = columns.room.saturating_sub(indent + 3);
     let below = |parts: Vec<(StyleRole, String)>| {
         let mut pen = LineBuilder::new(theme, columns.room.saturating_sub(1));
-        pen.gap(indent).put(StyleRole::Dim, signs::below(ascii(state))).gap(1);
+        pen.gap(indent).put(StyleRole::Dim, symbols::below(ascii(model))).gap(1);
         for (role, text) in parts {
             pen.put(role, &text);
         }
@@ -186,27 +199,27 @@ fn service(row: &ServiceRow, state: &State, theme: &Theme, columns: &FleetColumn
     match (row.lines, &row.changed, &row.wrong) {
         (0, ..) => {}
         (1, Some(changed), Some(wrong)) => {
-            let was = format!(" · {}", was(changed, state));
-            let mut parts = problem_parts(row, wrong, state, (room_below.saturating_sub(width(&was)), false));
+            let was = format!(" · {}", was(changed, model));
+            let mut parts = problem_parts(row, wrong, model, (room_below.saturating_sub(width(&was)), false));
             parts.push((StyleRole::Dim, was));
             lines.push(below(parts));
         }
         (_, changed, wrong) => {
-            lines.extend(changed.as_ref().map(|changed| below(happened(row, changed, state))));
-            lines.extend(wrong.as_ref().map(|wrong| below(problem_parts(row, wrong, state, (room_below, true)))));
+            lines.extend(changed.as_ref().map(|changed| below(happened(row, changed, model))));
+            lines.extend(wrong.as_ref().map(|wrong| below(problem_parts(row, wrong, model, (room_below, true)))));
         }
     }
     lines
 }
 
 /// Writes the state's sign, its word if there is room, the name, and the host.
-fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, state: &State, word: usize, cells: usize) {
-    let ascii = ascii(state);
-    let role = signs::state_role(row.state);
+fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, word: usize, cells: usize) {
+    let ascii = ascii(model);
+    let role = symbols::state_role(row.state);
     let before = pen.room();
     // Of a cluster that does not answer, the word says what was known last.
     let known = if row.is_old && word > 0 { Health::Unknown } else { row.state };
-    pen.gap(if row.nested { LEAD - 2 } else { 3 }).put(signs::state_role(known), signs::state(known, ascii)).gap(1);
+    pen.gap(if row.nested { LEAD - 2 } else { 3 }).put(symbols::state_role(known), symbols::state(known, ascii)).gap(1);
     if word > 0 {
         pen.column(role, row.state.label(), word);
     }
@@ -233,7 +246,7 @@ fn tasks(row: &ServiceRow) -> String {
 }
 
 fn tasks_role(row: &ServiceRow) -> StyleRole {
-    if row.running < row.desired && row.state.is_trouble() { signs::state_role(row.state) } else { StyleRole::Text }
+    if row.running < row.desired && row.state.is_trouble() { symbols::state_role(row.state) } else { StyleRole::Text }
 }
 
 /// Writes the image with its badges; for a row that has a problem and no detail line, the problem instead.
@@ -292,50 +305,36 @@ fn pin_cell(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize) {
     pen.column(role, pin, cells);
 }
 
-/// Formats the age of a time. Under a minute it is `now`, since the screen is not redrawn every second.
-pub fn ago(state: &State, at: Time) -> String {
-    let since = state.now.since(at);
-    if since.as_secs() < 60 { "now".to_owned() } else { age(since) }
-}
-
 /// Formats the age of a state: `12m`, or `12m+` if it may have begun before. What began a moment ago or earlier has no age.
-fn began(state: &State, at: Time, is_least: bool) -> String {
-    match (is_least, state.now.since(at).as_secs() < 60) {
-        (false, _) => ago(state, at),
+fn began(model: &Model, at: Time, is_least: bool) -> String {
+    match (is_least, model.now.since(at).as_secs() < 60) {
+        (false, _) => ago(model, at),
         (true, true) => String::new(),
-        (true, false) => format!("{}+", ago(state, at)),
+        (true, false) => format!("{}+", ago(model, at)),
     }
 }
 
-/// Formats the age of a time in words: `just now`, `12m ago`.
-pub(crate) fn ago_in_words(state: &State, at: Time) -> String {
-    match ago(state, at) {
-        now if now == "now" => "just now".to_owned(),
-        age => format!("{age} ago"),
-    }
+fn ago_words(model: &Model, at: Option<Time>) -> String {
+    at.map(|at| format!(", {}", ago_in_words(model, at))).unwrap_or_default()
 }
 
-fn ago_words(state: &State, at: Option<Time>) -> String {
-    at.map(|at| format!(", {}", ago_in_words(state, at))).unwrap_or_default()
-}
-
-fn happened(row: &ServiceRow, changed: &RecentServiceChange, state: &State) -> Vec<(StyleRole, String)> {
+fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model) -> Vec<(StyleRole, String)> {
     match changed {
         RecentServiceChange::Image { from, at } => {
             let (before, after) = apart(from, &row.image);
-            let arrow = signs::arrow(ascii(state));
-            vec![(StyleRole::Text, format!("{before} {arrow} {after}")), (StyleRole::Dim, ago_words(state, *at))]
+            let arrow = symbols::arrow(ascii(model));
+            vec![(StyleRole::Text, format!("{before} {arrow} {after}")), (StyleRole::Dim, ago_words(model, *at))]
         }
         RecentServiceChange::Unfinished(text) => vec![(StyleRole::Waiting, text.clone())],
         RecentServiceChange::EngineRolledBack { message, at } => {
-            let when = ago_words(state, *at);
+            let when = ago_words(model, *at);
             vec![
                 (StyleRole::Waiting, format!("the engine rolled back automatically{when}")),
                 (StyleRole::Dim, format!(": {message}")),
             ]
         }
         RecentServiceChange::Gone { sum, at } => {
-            let when = ago_words(state, *at);
+            let when = ago_words(model, *at);
             vec![
                 (StyleRole::Failing, format!("the swarm no longer has this service; last change{when}")),
                 (StyleRole::Dim, format!(": {sum}")),
@@ -344,11 +343,11 @@ fn happened(row: &ServiceRow, changed: &RecentServiceChange, state: &State) -> V
     }
 }
 
-fn was(changed: &RecentServiceChange, state: &State) -> String {
+fn was(changed: &RecentServiceChange, model: &Model) -> String {
     match changed {
-        RecentServiceChange::Image { from, at } => format!("was {}{}", middle(&short(from), 24), ago_words(state, *at)),
+        RecentServiceChange::Image { from, at } => format!("was {}{}", middle(&short(from), 24), ago_words(model, *at)),
         RecentServiceChange::EngineRolledBack { at, .. } => {
-            format!("the engine rolled back automatically{}", ago_words(state, *at))
+            format!("the engine rolled back automatically{}", ago_words(model, *at))
         }
         RecentServiceChange::Unfinished(text) => text.clone(),
         RecentServiceChange::Gone { .. } => "removed".to_owned(),
@@ -369,12 +368,12 @@ fn apart(from: &str, to: &str) -> (String, String) {
 fn problem_parts(
     row: &ServiceRow,
     wrong: &ServiceProblem,
-    state: &State,
+    model: &Model,
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
-    let role = if wrong.waits { StyleRole::Waiting } else { signs::state_role(row.state) };
+    let role = if wrong.waits { StyleRole::Waiting } else { symbols::state_role(row.state) };
     let lead = if wrong.waits && row.state != Health::Pending { "pending: " } else { "" };
-    let age = wrong.at.filter(|_| aged).map(|at| ago_words(state, Some(at))).unwrap_or_default();
+    let age = wrong.at.filter(|_| aged).map(|at| ago_words(model, Some(at))).unwrap_or_default();
     let room = room.saturating_sub(width(&age));
     let is_cut = width(lead) + width(&wrong.text) > room;
     let text = if is_cut && !wrong.brief.is_empty() { &wrong.brief } else { &wrong.text };
@@ -386,4 +385,128 @@ fn problem_parts(
     }
     parts.push((StyleRole::Dim, age));
     parts
+}
+
+/// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
+pub(crate) fn is_undecided(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> bool {
+    let filter = &fleet.filter;
+    let facts = &model.clusters[cluster].facts;
+    filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
+}
+
+/// Counts the rows that only may match the filter. Most filters have none, and then no row is looked at.
+pub(crate) fn count_undecided<'a>(
+    model: &Model,
+    fleet: &FleetState,
+    rows: impl Iterator<Item = (ClusterId, &'a FleetRow)>,
+) -> usize {
+    if !fleet.filter.searches_images() {
+        return 0;
+    }
+    rows.filter(|(cluster, row)| is_undecided(model, fleet, *cluster, row)).count()
+}
+
+/// Builds the heading in `room` cells: the name in the column of the services, then the condition of the cluster.
+pub(crate) fn cluster_line(
+    row: &ClusterRow,
+    model: &Model,
+    fleet: &FleetState,
+    theme: &Theme,
+    (room, services): (usize, usize),
+) -> Line<'static> {
+    const KIND: &str = "cluster";
+    let one = &model.clusters[row.cluster];
+    let mut pen = LineBuilder::new(theme, room);
+    // A flat list with a filter has all services of the cluster already.
+    let can_fold = row.services > 0 && (!fleet.is_flat(model) || fleet.filter.is_empty());
+    let fold = if can_fold { symbols::fold(row.open, ascii(model)) } else { " " };
+    pen.gap(1).put(StyleRole::Accent, fold).gap(1);
+    let most = services.saturating_sub(KIND.len() + 6);
+    pen.put(StyleRole::Title, &middle(&clean(one.title()), most)).gap(1).put(StyleRole::Dim, KIND).gap(2);
+    for (at, (role, text)) in condition(row, model, fleet, one).into_iter().enumerate() {
+        if at > 0 {
+            pen.put(StyleRole::Dim, " · ");
+        }
+        pen.put(role, &text);
+    }
+    // The line separates the clusters, as their groups have headings too.
+    let line = if ascii(model) { "-" } else { "─" };
+    let rest = pen.gap(1).room().saturating_sub(1);
+    pen.put(StyleRole::Border, &line.repeat(rest));
+    pen.line()
+}
+
+/// Describes whether the cluster answers, what needs attention in it, and its most important problem.
+fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterState) -> Vec<(StyleRole, String)> {
+    let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
+    let known = match &one.world.link {
+        ConnectionState::Lost { why, .. } => {
+            // In a flat list, each row says so itself.
+            let old = if fleet.is_flat(model) { "" } else { ", so this is old" };
+            let since = one.world.heard.map(|at| format!("for {}{old}", age(model.now.since(at))));
+            let text = format!("no answer {}", since.unwrap_or_else(|| "yet".to_owned()));
+            return vec![(StyleRole::Failing, text), (StyleRole::Text, clean(why))];
+        }
+        ConnectionState::Closed => {
+            let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
+            let key = key.map(|key| format!("; {key} connects")).unwrap_or_default();
+            Some((StyleRole::Dim, format!("not connected{key}")))
+        }
+        _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
+        _ if !fleet.filter.is_empty() => return matches(row, model, fleet).into_iter().chain(problem).collect(),
+        ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.world.troubled() > 0 => {
+            return others(&one.world).into_iter().chain(problem).collect();
+        }
+        ConnectionState::Live | ConnectionState::Connecting => {
+            let counts = counts(model, row.cluster, false);
+            let role = if counts.role == StyleRole::HeaderTrouble { StyleRole::Failing } else { counts.role };
+            Some((role, counts.text()))
+        }
+    };
+    known.into_iter().chain(problem).collect()
+}
+
+/// Counts the services of a cluster that pass the filter, apart from those that only may.
+pub(crate) fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRole, String)> {
+    let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
+    // The rows of a folded cluster are not kept.
+    if !row.open && !fleet.is_flat(model) && fleet.filter.searches_images() {
+        return vec![(StyleRole::Text, text(row.services, "found or not known"))];
+    }
+    let rows = fleet.list_of(row.cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
+    let open = count_undecided(model, fleet, rows.map(|one| (row.cluster, one)));
+    let found = (open < row.services || open == 0).then(|| (StyleRole::Text, text(row.services - open, "found")));
+    found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not known")))).collect()
+}
+
+/// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.
+fn others(world: &World) -> Vec<(StyleRole, String)> {
+    let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
+    let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished);
+    let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
+    let mut parts = vec![(StyleRole::Text, format!("{healthy} of {wanted} {} healthy", plural(wanted, "service")))];
+    if down > 0 {
+        parts.push((StyleRole::Failing, format!("{down} {} down", plural(down, "node"))));
+    }
+    parts
+}
+
+/// The text after the name of a cluster that does not answer.
+const OLD: &str = " (old)";
+
+/// Returns the width of the column that names the cluster of a row in a flat list.
+pub(crate) fn cluster_cells(model: &Model, fleet: &FleetState, room: usize) -> usize {
+    if !fleet.is_flat(model) {
+        return 0;
+    }
+    let is_lost = |one: &ClusterState| matches!(one.world.link, ConnectionState::Lost { .. });
+    let cells = |one: &ClusterState| width(&clean(one.title())) + if is_lost(one) { OLD.len() } else { 0 };
+    let widest = model.clusters.iter().map(|(_, one)| cells(one)).max().unwrap_or(0);
+    widest.clamp("CLUSTER".len(), if room < 100 { 14 } else { 24 }) + 1
+}
+
+pub(crate) fn cluster_cell(pen: &mut LineBuilder<'_>, cluster: Option<&str>, is_old: bool, cells: usize) {
+    let (role, old) = if is_old { (StyleRole::Unknown, OLD) } else { (StyleRole::Text, "") };
+    let name = middle(cluster.unwrap_or_default(), cells.saturating_sub(1 + old.len()));
+    pen.column(role, &format!("{name}{old}"), cells);
 }

@@ -9,120 +9,99 @@
 //!             │ the selected row's last tasks, unless its details stand beside the list
 //! ```
 
+use pinnace_core::sanitize::clean;
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use pinnace_core::sanitize::clean;
-use pinnace_core::world::ConnectionState;
-
 use crate::action::{Action, KeyContext};
-use crate::clusters::ClusterId;
 use crate::config::{StyleRole, Theme};
-use crate::dialogs::palette::entries::unchecked;
+use crate::layout::rect;
+use crate::model::Model;
+use crate::model::clusters::unchecked;
+use crate::screens::fleet::cluster_lists::{self, PlacedRow, rows_on, totals_from};
+use crate::screens::fleet::details::{self, strip};
 use crate::screens::fleet::order::FleetOrder;
-use crate::screens::fleet::rows::{FleetRow, RowTotals};
-use crate::screens::fleet::state::FocusedPane;
-use crate::state::State;
-
-use crate::screens::fleet::cluster_lists;
-use crate::screens::fleet::clusters_and_nodes_view as nodes;
-use crate::screens::fleet::details;
-use crate::screens::fleet::marks;
-use crate::screens::fleet::marks_view;
-use crate::screens::fleet::placed_rows::{PlacedRow, rows_on, totals_from};
-use crate::screens::fleet::row_view as row;
-use crate::screens::fleet::row_view::FleetColumns;
-use crate::screens::fleet::update::parts;
-use crate::widgets::fleet_detail_panel as detail;
+use crate::screens::fleet::row_view::{self, FleetColumns, count_undecided, is_undecided};
+use crate::screens::fleet::rows::list_rows::RowTotals;
+use crate::screens::fleet::{FleetState, FocusedPane, clusters_and_nodes_view, marks, marks_view, parts};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::width::wrapped;
+use crate::wrap;
+use crate::wrap::wrapped;
 
 /// Draws the fleet screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
-    let parts = parts(state);
-    let list = crate::view::area(parts.list);
-    details::view::view(frame, crate::view::area(parts.details), state, theme);
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+    let parts = parts(model, fleet);
+    let list = rect(parts.list);
+    details::view(frame, rect(parts.details), model, fleet, theme);
     if parts.left.width > 0 {
-        nodes::pane(frame, crate::view::area(parts.left), state, theme);
-    } else if state.fleet.pane != FocusedPane::Services {
+        clusters_and_nodes_view::pane(frame, rect(parts.left), model, fleet, theme);
+    } else if fleet.pane != FocusedPane::Services {
         let whole = Rect { y: area.y, height: list.height + 1, ..list };
-        nodes::full(frame, whole, state, theme);
-        return detail::strip(frame, crate::view::area(parts.strip), state, theme);
+        clusters_and_nodes_view::full(frame, whole, model, fleet, theme);
+        return strip::strip(frame, rect(parts.strip), model, fleet, theme);
     }
-    heading(frame, crate::view::area(parts.heading), state, theme);
-    rows(frame, list, state, theme);
-    detail::strip(frame, crate::view::area(parts.strip), state, theme);
+    heading(frame, rect(parts.heading), model, fleet, theme);
+    rows(frame, list, model, fleet, theme);
+    strip::strip(frame, rect(parts.strip), model, fleet, theme);
     if parts.nodes.height > 0 {
-        nodes::line(frame, crate::view::area(parts.nodes), state, theme);
+        clusters_and_nodes_view::line(frame, rect(parts.nodes), model, fleet, theme);
     }
 }
 
-fn heading(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
-    let columns = FleetColumns::of(state, usize::from(area.width));
+fn heading(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+    let columns = FleetColumns::of(model, fleet, usize::from(area.width));
     let mut line = columns.heading(theme);
-    if !state.fleet.filter.is_empty() {
+    if !fleet.filter.is_empty() {
         let mut pen = LineBuilder::new(theme, usize::from(area.width));
-        let shown = cluster_lists::rows(state).filter(|(_, row)| row.service().is_some()).count();
-        pen.gap(1).put(StyleRole::Match, &format!("filter: {}", state.fleet.filter.typed()));
+        let shown = cluster_lists::rows(model, fleet).filter(|(_, row)| row.service().is_some()).count();
+        pen.gap(1).put(StyleRole::Match, &format!("filter: {}", fleet.filter.typed()));
         pen.put(StyleRole::Dim, &format!("   {shown} shown"));
-        let open = count_undecided(state, cluster_lists::rows(state));
+        let open = count_undecided(model, fleet, cluster_lists::rows(model, fleet));
         if open > 0 {
             pen.put(StyleRole::Unknown, &format!(", {open} of them not known (?)"));
         }
-        let unchecked = if state.fleet.filter.asks_registries() { unchecked(state) } else { 0 };
+        let unchecked = if fleet.filter.asks_registries() { unchecked(model) } else { 0 };
         if unchecked > 0 {
             pen.put(StyleRole::Unknown, &format!(", {unchecked} not checked yet"));
         }
-        pen.put(StyleRole::Accent, &marks::count(state).map(|count| format!(" · {}", count.text)).unwrap_or_default());
-        if state.fleet.order != FleetOrder::Trouble {
+        pen.put(
+            StyleRole::Accent,
+            &marks::count(model, fleet).map(|count| format!(" · {}", count.text)).unwrap_or_default(),
+        );
+        if fleet.order != FleetOrder::Trouble {
             // The headings of the columns are not shown.
-            pen.put(StyleRole::Dim, &format!(", {}", state.fleet.order.help()));
+            pen.put(StyleRole::Dim, &format!(", {}", fleet.order.help()));
         }
         line = pen.line();
     }
     draw(frame, area, 0, &line);
-    if state.fleet.filter.is_empty() {
-        marks_view::count(frame, area, marks::count(state), theme, columns.services());
+    if fleet.filter.is_empty() {
+        marks_view::count(frame, area, marks::count(model, fleet), theme, columns.services());
     }
 }
 
-/// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
-fn is_undecided(state: &State, cluster: ClusterId, row: &FleetRow) -> bool {
-    let filter = &state.fleet.filter;
-    let facts = &state.clusters[cluster].facts;
-    filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
-}
-
-/// Counts the rows that only may match the filter. Most filters have none, and then no row is looked at.
-pub(super) fn count_undecided<'a>(state: &State, rows: impl Iterator<Item = (ClusterId, &'a FleetRow)>) -> usize {
-    if !state.fleet.filter.searches_images() {
-        return 0;
-    }
-    rows.filter(|(cluster, row)| is_undecided(state, *cluster, row)).count()
-}
-
-fn rows(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
-    let fleet = &state.fleet;
+fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     if fleet.list.rows.is_empty() {
-        return empty(frame, area, state, theme);
+        return empty(frame, area, model, theme);
     }
-    let columns = FleetColumns::of(state, usize::from(area.width));
-    let cursor = cluster_lists::place(state);
+    let columns = FleetColumns::of(model, fleet, usize::from(area.width));
+    let cursor = cluster_lists::place(model, fleet);
     let bottom = fleet.top + usize::from(area.height);
-    let shown = rows_on(state, fleet.top..bottom);
+    let shown = rows_on(model, fleet, fleet.top..bottom);
     for PlacedRow { place, line, cluster, row: one } in shown.iter().copied() {
-        for (below, text) in row::lines(one, state, theme, &columns).iter().enumerate() {
+        for (below, text) in row_view::lines(one, model, fleet, theme, &columns).iter().enumerate() {
             if let Some(at) = (line + below).checked_sub(fleet.top) {
                 draw(frame, area, at, text);
             }
         }
         let Some(at) = line.checked_sub(fleet.top) else { continue };
-        if is_undecided(state, cluster, one) {
+        if is_undecided(model, fleet, cluster, one) {
             let mut pen = LineBuilder::new(theme, 2);
             pen.gap(1).put(StyleRole::Unknown, "?");
             draw(frame, Rect { width: area.width.min(2), ..area }, at, &pen.line());
         }
-        marks_view::row(frame, area, at, marks::share(state, cluster, one), (state, theme));
+        marks_view::row(frame, area, at, marks::share(model, fleet, cluster, one), (model, theme));
         // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
         if place == cursor {
             let width = u16::try_from(columns.width()).unwrap_or(area.width).min(area.width);
@@ -130,20 +109,20 @@ fn rows(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         }
     }
     let next = shown.last().map_or(0, |row| row.place + 1);
-    more_below(frame, area, (state, theme), totals_from(state, next));
+    more_below(frame, area, (model, theme), totals_from(model, fleet, next));
 }
 
 /// Draws the number of rows below the page into the bottom right corner.
-fn more_below(frame: &mut Frame<'_>, area: Rect, (state, theme): (&State, &Theme), below: RowTotals) {
+fn more_below(frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme), below: RowTotals) {
     let RowTotals { rows: count, troubled: trouble, .. } = below;
     if count == 0 {
         return;
     }
-    let sign = if ascii(state) { "v" } else { "▼" };
+    let sign = if ascii(model) { "v" } else { "▼" };
     let unhealthy = if trouble > 0 { format!(", {trouble} of them unhealthy") } else { String::new() };
     let text = format!(" {sign} {count} below{unhealthy} ");
     let role = if trouble > 0 { StyleRole::HeaderTrouble } else { StyleRole::Dim };
-    let width = u16::try_from(crate::widgets::width::width(&text)).unwrap_or(0).min(area.width);
+    let width = u16::try_from(wrap::width(&text)).unwrap_or(0).min(area.width);
     let corner = Rect { x: area.x + area.width - width, width, ..area };
     let mut pen = LineBuilder::new(theme, usize::from(width));
     pen.put(role, &text);
@@ -155,8 +134,8 @@ fn more_below(frame: &mut Frame<'_>, area: Rect, (state, theme): (&State, &Theme
     draw(frame, corner, usize::from(area.height.saturating_sub(1)), &pen.line());
 }
 
-fn empty(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
-    let world = state.world();
+fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+    let world = model.world();
     if let (false, ConnectionState::Lost { why, hint }) = (world.is_painted(), &world.link) {
         return never_answered(frame, area, [why, hint], theme);
     }
@@ -164,10 +143,10 @@ fn empty(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         "reading nodes and services …"
     } else if world.services.is_empty() {
         "this swarm has no services; deploy some, for example by `docker stack deploy -c FILE NAME`"
-    } else if state.clusters.count() > 1 && !state.fleet.all_clusters {
-        let key = state.config.keymap.keys_for(KeyContext::Fleet, Action::AllClusters);
+    } else if model.clusters.count() > 1 && !model.all_clusters {
+        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::AllClusters);
         let wider = key.map(|key| format!(", {key} to search all clusters")).unwrap_or_default();
-        &format!("no service of {} matches the filter; press esc to show all{wider}", clean(state.cluster().title()))
+        &format!("no service of {} matches the filter; press esc to show all{wider}", clean(model.cluster().title()))
     } else {
         "no service matches the filter; press esc to show all"
     };

@@ -1,6 +1,507 @@
 //! The history screen: the changes of a cluster, a group or a service.
 
-pub(crate) mod lookup;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::finding::Severity;
+use pinnace_core::history::TimelineEntry;
+use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnitState, UnwatchedTime};
+use pinnace_core::plan::{Plan, Scope, Unit};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext};
+use crate::clipboard::{copied, copy};
+use crate::config::Theme;
+use crate::filter::TextFilter;
+use crate::layout::at_line;
+use crate::model::Model;
+use crate::model::changes::{ChangeId, in_full};
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::{PinDocRevision, SelectedImage, SelectedService, Selection};
+use crate::model::timeline::{HistoryScope, entries};
+use crate::model::unavailable::Unavailable;
+use crate::motion::ListState;
+use crate::msg::Effect;
+use crate::prompts::{FooterInputPurpose, TextDialog};
+use crate::screens::{
+    ActionOutcome, Click, Closed, Destination, FooterPlace, Intent, News, Resolution, Screen, commands, local_if,
+    resolve_common,
+};
+use crate::{layout, motion};
+
+/// The number of lines above the list of changes.
+pub(crate) const HISTORY_SUMMARY: u16 = 2;
+
+/// One entry of the list.
+#[derive(Clone, Copy, Debug)]
+pub struct HistoryRow<'a> {
+    /// The change, or the event that no change explains.
+    pub entry: TimelineEntry<'a>,
+    /// True if the change's units are shown below it.
+    pub open: bool,
+}
+
+impl HistoryRow<'_> {
+    /// Returns the number of lines that the item takes.
+    pub fn lines(&self) -> usize {
+        let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
+        let units = change.record.as_ref().map_or(1, |record| record.plan.units.len().max(1));
+        1 + units + change.slot.labels.orders().len()
+    }
+
+    /// Returns the identity of the entry.
+    pub(crate) fn id(&self) -> HistoryRowId {
+        match self.entry {
+            TimelineEntry::Change(change) => HistoryRowId::Change(change.slot.change.clone()),
+            TimelineEntry::Event(event) => HistoryRowId::Event(Box::new(event.clone())),
+            TimelineEntry::Gap(gap) => HistoryRowId::Gap(*gap),
+        }
+    }
+
+    /// Returns whether the entry has this identity.
+    fn is(&self, id: &HistoryRowId) -> bool {
+        match (self.entry, id) {
+            (TimelineEntry::Change(change), HistoryRowId::Change(id)) => change.slot.change == *id,
+            (TimelineEntry::Event(event), HistoryRowId::Event(id)) => event == id.as_ref(),
+            (TimelineEntry::Gap(gap), HistoryRowId::Gap(id)) => gap == id,
+            _ => false,
+        }
+    }
+}
+
+/// The identity of an entry.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum HistoryRowId {
+    /// A change, by its id.
+    Change(String),
+    /// An event, which has no id.
+    Event(Box<ExternalEvent>),
+    /// A time at which nobody watched.
+    Gap(UnwatchedTime),
+}
+
+fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
+    let is_in = |text: &str| text.to_lowercase().contains(word);
+    if is_in(&entry.describe()) || is_in(&entry.by()) || is_in(&entry.group_name()) || entry.outcome().contains(word) {
+        return true;
+    }
+    let Some(change) = entry.change() else { return false };
+    let labels = &change.slot.labels;
+    let units = change.record.iter().flat_map(|record| &record.plan.units);
+    [&labels.group, &labels.why, &labels.sum, &change.slot.change].iter().any(|text| is_in(text))
+        || units.into_iter().any(|unit| unit.service.contains(word) || unit.to.image.contains(word))
+}
+
+/// The state of the history screen: the listed changes.
+#[derive(Clone, Debug)]
+pub struct HistoryState {
+    pub cluster: ClusterId,
+    /// The range of changes listed.
+    pub span: HistoryScope,
+    pub filter: TextFilter,
+    /// The ids of the changes whose units are shown.
+    pub open: BTreeSet<String>,
+    /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
+    pub(crate) chosen: Option<HistoryRowId>,
+    /// The first line shown.
+    pub top: usize,
+}
+
+impl HistoryState {
+    /// Lists the changes of the span that pass the filter.
+    pub(crate) fn items<'a>(&self, world: &'a World) -> Vec<HistoryRow<'a>> {
+        let entries = entries(world, &self.span).into_iter();
+        let passing = entries.filter(|entry| self.filter.passes_by_words(|word| mentions(entry, word)));
+        let is_open = |entry: &TimelineEntry<'_>| entry.change().is_some_and(|it| self.open.contains(&it.slot.change));
+        passing.map(|entry| HistoryRow { entry, open: is_open(&entry) }).collect()
+    }
+
+    /// Returns the index of the entry under the cursor; the first one if the chosen one is gone.
+    pub(crate) fn at(&self, items: &[HistoryRow<'_>]) -> usize {
+        let chosen = self.chosen.as_ref();
+        chosen.and_then(|id| items.iter().position(|item| item.is(id))).unwrap_or(0)
+    }
+
+    /// Returns the cursor and the first line shown, for a list of `page` lines.
+    pub(crate) fn scroll(&self, items: &[HistoryRow<'_>], page: usize) -> ListState {
+        let at = self.at(items);
+        let line: usize = items.iter().take(at).map(HistoryRow::lines).sum();
+        let total: usize = items.iter().map(HistoryRow::lines).sum();
+        let lines = items.get(at).map_or(1, HistoryRow::lines);
+        ListState { at, top: layout::scrolled(self.top, (line, lines), page, total) }
+    }
+
+    /// Returns the service that an event is about, with the image that the event brought; nothing of a node.
+    fn selection_of_event<'a>(&self, one: Option<&'a ClusterState>, event: &ExternalEvent) -> Selection<'a> {
+        let nothing = Selection::new(self.cluster, Unavailable::NoService);
+        let Some(EventService { group, id, name, .. }) = event.service() else { return nothing };
+        let selection =
+            nothing.with_group(group).with_scope(Scope::Service(name.to_owned())).with_service(one, id, name);
+        let (ExternalEventKind::Deployed { to: image, .. } | ExternalEventKind::EngineRolledBack { to: image, .. }) =
+            &event.what
+        else {
+            return selection;
+        };
+        let image = SelectedImage { text: image.clone(), service: Some(id.to_owned()), pins: PinDocRevision::InForce };
+        Selection { image: Some(image), ..selection }
+    }
+
+    /// Makes the screen with the filter that it had last. The cursor is on the newest entry of a group, or else of all.
+    pub fn new(model: &Model, cluster: ClusterId, span: HistoryScope, newest_of: Option<GroupKey>) -> Self {
+        let kept = filter_name(&span).and_then(|name| model.filters.get(&(cluster, name)));
+        let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
+        let chosen = newest_of.and_then(|group| {
+            let entries = entries(&model.clusters[cluster].world, &HistoryScope::Group(group));
+            entries.first().map(|entry| HistoryRow { entry: *entry, open: false }.id())
+        });
+        Self { cluster, span, filter, open: BTreeSet::new(), chosen, top: 0 }
+    }
+
+    /// Makes the history of a whole cluster with the cursor on a change, and its units shown.
+    pub(crate) fn at_change(cluster: ClusterId, change: String) -> Self {
+        let (open, chosen) = ([change.clone()].into(), Some(HistoryRowId::Change(change)));
+        Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
+    }
+
+    /// Returns the screen that the entry under the cursor opens: an unfinished change, or the service or node of an event if it still
+    /// exists. What another client deployed opens only its details.
+    fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
+        let cluster = self.cluster;
+        match chosen(model, self)? {
+            TimelineEntry::Change(entry) => {
+                let group = entry.slot.group().filter(|_| !entry.slot.labels.state.is_terminal())?;
+                Some(Destination::Change { cluster, group, id: ChangeId::Change(entry.slot.change.clone()) })
+            }
+            TimelineEntry::Event(event) => match &event.what {
+                ExternalEventKind::Deployed { .. } => None,
+                ExternalEventKind::Node { id, .. } => model.clusters[cluster]
+                    .world
+                    .nodes
+                    .get(id)
+                    .map(|node| Destination::Node { cluster, id: node.id.clone() }),
+                _ => {
+                    let SelectedService { id, name, .. } = selection.service.clone()?;
+                    Some(Destination::Service { cluster, id: id?, name, group: event.group()?.clone() })
+                }
+            },
+            TimelineEntry::Gap(_) => None,
+        }
+    }
+
+    /// Returns whether the cursor is on an entry that opens nothing but its details: what another client deployed or removed, or a
+    /// time that nobody watched.
+    fn has_only_details(&self, model: &Model) -> bool {
+        match chosen(model, self) {
+            Some(TimelineEntry::Event(event)) => match event.what {
+                ExternalEventKind::Deployed { .. } => true,
+                ExternalEventKind::Service { .. } => self.destination(model, &self.selection(model)).is_none(),
+                _ => false,
+            },
+            Some(TimelineEntry::Gap(_)) => true,
+            _ => false,
+        }
+    }
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] =
+    &[Action::Open, Action::Filter, Action::ClearFilter, Action::Details, Action::Copy, Action::Left, Action::Right];
+
+/// Returns the name under which the filter of this span is kept while the screen is closed.
+fn filter_name(span: &HistoryScope) -> Option<&'static str> {
+    match span {
+        HistoryScope::All => Some("changes"),
+        HistoryScope::Everything => Some("timeline"),
+        HistoryScope::Group(_) | HistoryScope::Service(..) => None,
+    }
+}
+
+impl Screen for HistoryState {
+    fn context(&self) -> KeyContext {
+        KeyContext::History
+    }
+
+    fn title(&self) -> String {
+        match &self.span {
+            HistoryScope::All => "changes".to_owned(),
+            HistoryScope::Everything => "timeline".to_owned(),
+            HistoryScope::Group(group) => format!("{} › changes", clean(&group.name)),
+            HistoryScope::Service(_, name) => format!("{} › changes", clean(name)),
+        }
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let one = model.clusters.get(self.cluster);
+        let items = one.map(|one| self.items(&one.world)).unwrap_or_default();
+        let item = items.get(self.at(&items)).map(|item| item.entry);
+        if let Some(TimelineEntry::Event(event)) = item {
+            return self.selection_of_event(one, event);
+        }
+        let entry = item.and_then(|item| item.change());
+        let record = entry.and_then(|entry| entry.record.as_ref());
+        let missing = match (entry, record) {
+            (None, _) => Unavailable::NoRow,
+            (Some(_), None) => Unavailable::Reading,
+            (Some(_), Some(record)) if record.plan.units.is_empty() => Unavailable::NothingPlanned,
+            (Some(_), Some(_)) => Unavailable::NoService,
+        };
+        let mut selection = Selection::new(self.cluster, missing);
+        selection.change = entry.map(|entry| entry.slot.change.clone());
+        selection.group = entry.and_then(|entry| entry.slot.group());
+        let active: Vec<&Unit> = record.iter().flat_map(|record| record.plan.active()).map(|(_, unit)| unit).collect();
+        let mut unit = active.first().copied();
+        match (&self.span, active.as_slice()) {
+            (HistoryScope::Service(group, name), active) => {
+                let service = one.and_then(|one| one.world.service_named(name));
+                let id = service.map(|service| service.id.clone()).unwrap_or_default();
+                selection = selection.with_service(one, &id, name);
+                selection.group.get_or_insert_with(|| group.clone());
+                unit = active.iter().copied().find(|unit| unit.service == *name).or(unit);
+            }
+            (_, [unit]) => selection = selection.with_service(one, &unit.service_id, &unit.service),
+            _ => {}
+        }
+        let Some(record) = record else { return selection };
+        match unit.or(record.plan.units.first()) {
+            Some(unit) => selection.with_image_after(&record.plan, unit),
+            None => selection,
+        }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::Rollback if selection.change.is_some() => {
+                commands::undo_change(model, selection).map(|(_, plan)| plan)
+            }
+            Action::Timeline if self.span == HistoryScope::Everything => Ok(Intent::Local(action)),
+            Action::Open | Action::Details | Action::Copy if chosen(model, self).is_none() => Err(Unavailable::NoRow),
+            Action::Open => match self.destination(model, selection) {
+                Some(destination) => Ok(Intent::Open(destination)),
+                None => local_if(
+                    selection.change.is_some() || self.has_only_details(model),
+                    action,
+                    Unavailable::NothingToFold,
+                ),
+            },
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let page = page(model);
+        let list = items(model, self);
+        let here = self.at(&list);
+        let change = list.get(here).and_then(|item| Some(item.entry.change()?.slot.change.clone()));
+        let moved = motion::moved(action, here, list.len(), page).map(|at| list.get(at).map(HistoryRow::id));
+        match action {
+            // It is this screen.
+            Action::Timeline => {}
+            Action::Copy => copy_record(model, self, change, effects),
+            Action::Filter => return ActionOutcome::prompt(FooterInputPurpose::Filter),
+            Action::Details => return ActionOutcome::show(details(model, self)),
+            Action::Open if self.has_only_details(model) => return ActionOutcome::show(details(model, self)),
+            Action::Open | Action::Left | Action::Right => {
+                let Some(change) = change else { return ActionOutcome::NotMine };
+                let open = self.open.contains(&change);
+                if open && action != Action::Right {
+                    self.open.remove(&change);
+                } else if action != Action::Left {
+                    self.open.insert(change);
+                }
+            }
+            Action::ClearFilter => set_filter(self, ""),
+            _ => {
+                let Some(chosen) = moved else { return ActionOutcome::NotMine };
+                self.chosen = chosen;
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        let label = match action {
+            Action::Rollback if selection.change.is_some() => "undo this change",
+            Action::Copy => "copy record",
+            Action::Open => match self.destination(model, selection) {
+                Some(Destination::Node { .. }) => "open node",
+                Some(Destination::Change { .. }) => "open the change",
+                Some(_) => "open service",
+                None if self.has_only_details(model) => "details",
+                None => "fold/unfold",
+            },
+            _ => return None,
+        };
+        Some(label.to_owned())
+    }
+
+    fn footer_place(&self, model: &Model, action: Action, _: bool) -> FooterPlace {
+        // Another key shows them as well.
+        if action == Action::Details && self.has_only_details(model) { FooterPlace::Hidden } else { FooterPlace::Usual }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        if !news.is_on_top {
+            return;
+        }
+        // The cursor stays on its entry, whatever arrives above it, and the entry in view.
+        let list = items(model, self);
+        let ListState { at, top } = self.scroll(&list, page(model));
+        if let Some(chosen) = list.get(at).map(HistoryRow::id) {
+            (self.chosen, self.top) = (Some(chosen), top);
+        }
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        let items = items(model, self);
+        let mut line = 0;
+        let is_above = |item: &&HistoryRow<'_>| {
+            line += item.lines();
+            line <= self.top
+        };
+        let near = items.iter().skip_while(is_above).take(usize::from(model.size.height));
+        let unread = near.filter_map(|item| item.entry.change()).filter(|change| change.record.is_none());
+        let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
+        let of_events = model.clusters.get(self.cluster).map(|cluster| cluster.recorder.queries());
+        records.chain(of_events.into_iter().flatten().cloned()).collect()
+    }
+
+    fn line(&self, what: FooterInputPurpose) -> Option<&str> {
+        (what == FooterInputPurpose::Filter).then(|| self.filter.typed())
+    }
+
+    fn take_line(&mut self, _: &mut Model, _: FooterInputPurpose, text: &str) {
+        set_filter(self, text);
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        let line = self.top + layout::titled(model.body(), HISTORY_SUMMARY).list.line_at(column, row)?;
+        let all = items(model, self);
+        Some(Click::Item { selected: self.at(&all), clicked: at_line(all.iter().map(HistoryRow::lines), line)? })
+    }
+
+    fn close(&mut self, model: &mut Model, _: &mut Vec<Effect>) -> Closed {
+        if let Some(name) = filter_name(&self.span) {
+            model.filters.insert((self.cluster, name), self.filter.typed().to_owned());
+        }
+        Closed::ForNow
+    }
+}
+
+/// Sets the filter to the text typed so far.
+pub(crate) fn set_filter(screen: &mut HistoryState, text: &str) {
+    screen.filter = TextFilter::read(text);
+    (screen.chosen, screen.top) = (None, 0);
+}
+
+fn page(model: &Model) -> usize {
+    usize::from(layout::titled(model.body(), HISTORY_SUMMARY).list.height)
+}
+
+/// Copies the record of the chosen change as JSON; its id, while the record is not read or no longer exists. An event is
+/// copied as a line of text.
+fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<String>, effects: &mut Vec<Effect>) {
+    if let Some(entry @ (TimelineEntry::Event(_) | TimelineEntry::Gap(_))) = chosen(model, screen) {
+        let at = entry.at().map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
+        let parts = [
+            at.unwrap_or_default(),
+            entry.outcome().to_owned(),
+            entry.group_name(),
+            entry.describe_at(model.offset),
+            entry.by(),
+        ];
+        return copy(model, parts.join("  ").trim_end(), effects);
+    }
+    let Some(change) = change else { return };
+    let list = items(model, screen);
+    let entry = list.iter().filter_map(|item| item.entry.change()).find(|entry| entry.slot.change == change);
+    let record = entry.and_then(|entry| serde_json::to_string_pretty(entry.record.as_ref()?).ok());
+    match record {
+        Some(record) => {
+            let text = format!("sent to the terminal's clipboard: the record of change {change}");
+            model.say(Severity::Info, text, "");
+            effects.push(copied(&record));
+        }
+        None => copy(model, &change, effects),
+    }
+}
+
+fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
+    let list = items(model, screen);
+    let Some(item) = list.get(screen.at(&list)).map(|item| item.entry) else { return None };
+    let when = item.at().map(|at| format!("when     {} {}", at.date(model.offset), at.clock(model.offset)));
+    let Some(entry) = item.change() else {
+        let by = if item.by().is_empty() { "not known".to_owned() } else { item.by() };
+        let by = (!matches!(item, TimelineEntry::Gap(_))).then(|| format!("by       {by}"));
+        let mut lines = vec![format!("event    {}", item.outcome())];
+        if !matches!(item, TimelineEntry::Gap(_)) {
+            lines.push(format!("about    {}", item.group_name()));
+        }
+        lines.extend(by.into_iter().chain(when));
+        lines.push(item.describe_at(model.offset));
+        lines.extend(item.edits().into_iter().map(|edit| format!("edited   {edit}")));
+        return Some(TextDialog { title: "event".to_owned(), lines, top: 0 });
+    };
+    let labels = &entry.slot.labels;
+    let mut lines = vec![
+        format!("change   {}", clean(&entry.slot.change)),
+        format!("group    {}, number {}", clean(&labels.group), entry.slot.seq),
+        format!("outcome  {}", entry.outcome()),
+        format!("by       {}", clean(&labels.by)),
+    ];
+    lines.extend(when);
+    for order in labels.orders() {
+        lines.push(format!(
+            "ordered  {} {} by {}",
+            order.at.clock(model.offset),
+            clean(&order.order),
+            clean(&order.by)
+        ));
+    }
+    for (name, text) in [("reason", &labels.why), ("summary", &labels.sum)] {
+        if !text.is_empty() {
+            lines.push(format!("{name:<8} {}", clean(text)));
+        }
+    }
+    if let Some(record) = &entry.record {
+        lines.extend(changed_services(entry, &record.plan));
+    }
+    Some(TextDialog { title: "change".to_owned(), lines, top: 0 })
+}
+
+/// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.
+fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
+    let is_touched = |(at, _): &(usize, &Unit)| entry.unit_state(*at) != UnitState::Untouched;
+    let touched: BTreeMap<usize, &Unit> = plan.active().filter(is_touched).collect();
+    let mut lines = Vec::new();
+    for unit in touched.values() {
+        let (from, to) = in_full(unit);
+        lines.extend([String::new(), clean(&unit.service), format!("  from   {from}"), format!("  to     {to}")]);
+    }
+    let others = plan.units.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
+    let others: Vec<String> = others.map(|(_, unit)| clean(&unit.service)).collect();
+    if !others.is_empty() {
+        lines.extend([String::new(), format!("untouched: {}", others.join(", "))]);
+    }
+    lines
+}
+
+/// Lists the changes that pass the filter, newest first: by the leader's clock, within a single group by number.
+pub fn items<'a>(model: &'a Model, screen: &'a HistoryState) -> Vec<HistoryRow<'a>> {
+    model.clusters.get(screen.cluster).map_or_else(Vec::new, |cluster| screen.items(&cluster.world))
+}
+
+/// Returns the change or event under the cursor .
+pub(crate) fn chosen<'a>(model: &'a Model, screen: &'a HistoryState) -> Option<TimelineEntry<'a>> {
+    let items = items(model, screen);
+    items.get(screen.at(&items)).map(|item| item.entry)
+}

@@ -1,6 +1,272 @@
 //! The image screen: the details and files of an image.
 
-pub(crate) mod required_queries;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use pinnace_core::contract::Contract;
+use pinnace_core::finding::Severity;
+use pinnace_core::image::{Digest, ImageRef};
+use pinnace_core::inspect::{InspectionInput, LabelledLine, LineTone, Section};
+use pinnace_core::pins::PinOptions;
+use pinnace_core::registry::{FactQuery, FileEntry, FileKind, ImageFilesState, ImageInfo, LayerReadProgress};
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::Time;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, ClusterState, forget_image};
+use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
+use crate::model::unavailable::Unavailable;
+use crate::msg::{Effect, Msg};
+use crate::screens::{ActionOutcome, Closed, News, Resolution, Screen, local_if, resolve_common};
+use crate::wrap::{MARGIN, width, wrapped};
+use crate::{layout, motion};
+
+/// The number of lines above the content of the image screen.
+pub(crate) const IMAGE_SUMMARY: u16 = 1;
+
+/// The state of the image screen.
+#[derive(Clone, Debug)]
+pub struct ImageState {
+    /// The cluster whose cached facts describe the image.
+    pub cluster: ClusterId,
+    pub image: ImageRef,
+    /// The base image that the pins name, for an image that does not name its base.
+    pub base: Option<String>,
+    /// The contract that the pins set for the image.
+    pub contract: Option<ContractLookup>,
+    /// The file lists read so far, by the digest of the image's manifest.
+    pub files: BTreeMap<Digest, ImageFilesState>,
+    /// The details of the image; rebuilt whenever something was learned.
+    pub sections: Vec<Section>,
+    /// The first line shown.
+    pub top: usize,
+}
+
+/// The contract against which an image is checked.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ContractLookup {
+    /// A usable contract.
+    Loaded(Box<Contract>),
+    /// A contract that cannot be used.
+    Missing {
+        /// The name by which the pins refer to the contract.
+        name: String,
+        /// The reason why it cannot be used.
+        why: String,
+        /// The remedy, as a hint to the operator.
+        hint: String,
+    },
+}
+
+/// A row of the image screen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ImageDetailRow<'a> {
+    /// An empty row between sections.
+    Blank,
+    /// The title of a section.
+    Title(&'a str),
+    /// A line of a section, or one part of a wrapped line.
+    Line {
+        /// The name of the line; empty on continuation rows.
+        key: &'a str,
+        /// The width of the names in this section, in cells.
+        keys: usize,
+        /// The text of the row.
+        text: String,
+        /// The tone of the text, which decides its style.
+        tone: LineTone,
+    },
+}
+
+impl ImageState {
+    /// Combines the image with the cluster's facts and the files read so far.
+    pub fn view<'a>(&'a self, one: &'a ClusterState) -> InspectionInput<'a> {
+        let contract = match &self.contract {
+            Some(ContractLookup::Loaded(contract)) => Some(&**contract),
+            Some(ContractLookup::Missing { .. }) | None => None,
+        };
+        InspectionInput {
+            image: &self.image,
+            facts: &one.facts,
+            platform: None,
+            base: self.base.as_deref(),
+            contract,
+            files: &self.files,
+        }
+    }
+
+    /// Rebuilds the sections.
+    pub fn tell(&mut self, one: &ClusterState, now: Time, offset: i32) {
+        let mut sections = self.view(one).sections(now, offset);
+        if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
+            let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.to_owned(), tone };
+            let lines = vec![line(LineTone::Bad, "error", why), line(LineTone::Quiet, "hint", hint)];
+            sections.insert(1.min(sections.len()), Section { title: format!("contract {name}"), lines });
+        }
+        self.sections = sections;
+    }
+
+    /// Returns whether layers of the image are being read.
+    pub(crate) fn is_reading(&self) -> bool {
+        self.files.values().any(|files| matches!(files, ImageFilesState::Reading(_)))
+    }
+
+    /// Returns the files listed below the sections: those of the platform's image that the sections describe.
+    pub fn listed<'a>(&'a self, one: &'a ClusterState) -> &'a [FileEntry] {
+        let shown = self.view(one).shown().ok();
+        shown.and_then(|about| self.files.get(&about.manifest)).and_then(ImageFilesState::known).unwrap_or_default()
+    }
+
+    /// Builds all rows except the list of files, with long lines wrapped to `cells`.
+    pub fn rows(&self, cells: usize) -> Vec<ImageDetailRow<'_>> {
+        let mut rows = Vec::new();
+        for section in &self.sections {
+            if !rows.is_empty() {
+                rows.push(ImageDetailRow::Blank);
+            }
+            rows.push(ImageDetailRow::Title(&section.title));
+            let keys = section.lines.iter().map(|line| width(&line.key)).max().unwrap_or(0).min(cells * 9 / 20);
+            let room = cells.saturating_sub(keys + if keys == 0 { 0 } else { 2 }).max(10);
+            for line in &section.lines {
+                for (nth, text) in wrapped(&line.text, room).into_iter().enumerate() {
+                    let key = if nth == 0 { line.key.as_str() } else { "" };
+                    rows.push(ImageDetailRow::Line { key, keys, text, tone: line.tone });
+                }
+            }
+        }
+        rows
+    }
+
+    /// Opens the screen of an image, with the base image and the contract that the pins name for it.
+    pub(crate) fn open(model: &mut Model, cluster: ClusterId, image: ImageRef, rules: PinOptions) -> Self {
+        let contract = rules.contract.map(|name| match model.config.contracts.get(&name) {
+            Ok(contract) => ContractLookup::Loaded(Box::new(contract)),
+            Err((why, hint)) => ContractLookup::Missing { name, why, hint },
+        });
+        let one = &mut model.clusters[cluster];
+        forget_image(one, &image.text, model.now);
+        let mut screen =
+            Self { cluster, image, base: rules.base, contract, files: BTreeMap::new(), sections: Vec::new(), top: 0 };
+        screen.tell(one, model.now, model.offset);
+        screen
+    }
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[Action::Copy, Action::Files];
+
+impl Screen for ImageState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Image
+    }
+
+    fn title(&self) -> String {
+        format!("{} › image", clean(&self.image.short(true)))
+    }
+
+    fn selection<'a>(&'a self, _: &'a Model) -> Selection<'a> {
+        let image = SelectedImage { text: self.image.text.clone(), service: None, pins: PinDocRevision::None };
+        Selection { image: Some(image), ..Selection::new(self.cluster, Unavailable::NotHere) }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::Inspect => Err(Unavailable::NotHere),
+            Action::Files => {
+                local_if(self.view(&model.clusters[self.cluster]).shown().is_ok(), action, Unavailable::Reading)
+            }
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let area = layout::titled(model.body(), IMAGE_SUMMARY).list;
+        let (page, cells) = (usize::from(area.height), usize::from(area.width).saturating_sub(MARGIN));
+        let Some(one) = model.clusters.get(self.cluster) else { return ActionOutcome::NotMine };
+        match action {
+            Action::Copy => {
+                let digest = self.view(one).named().ok().map(|named| named.digest.clone());
+                let text = digest.map_or_else(|| self.image.text.clone(), |digest| self.image.pinned(&digest));
+                copy(model, &text, effects);
+            }
+            Action::Files => read(model, self, cells, effects),
+            _ => {
+                let len = self.rows(cells).len() + self.listed(one).len();
+                return ActionOutcome::handled(motion::slide(&mut self.top, action, len, page));
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
+        let Msg::Files { cluster, image, manifest, files } = msg else { return };
+        if self.cluster == *cluster && self.image.text == *image {
+            // The screen lists no directories.
+            let files = match files {
+                ImageFilesState::Known(all) => {
+                    let real = all.iter().filter(|file| file.kind != FileKind::Dir);
+                    ImageFilesState::Known(Arc::new(real.cloned().collect()))
+                }
+                other => other.clone(),
+            };
+            self.files.insert(manifest.clone(), files);
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        if news.image {
+            self.tell(&model.clusters[self.cluster], model.now, model.offset);
+        }
+    }
+
+    fn wanted_facts(&self, model: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
+        self.view(&model.clusters[cluster]).queries()
+    }
+
+    fn close(&mut self, _: &mut Model, effects: &mut Vec<Effect>) -> Closed {
+        if self.is_reading() {
+            effects.push(Effect::StopFiles);
+        }
+        Closed::ForGood
+    }
+}
+
+/// Starts to read the files that are not read yet or failed to be; if there are none, scrolls to the list of files.
+fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut Vec<Effect>) {
+    let (now, offset) = (model.now, model.offset);
+    let Some(one) = model.clusters.get(screen.cluster) else { return };
+    if screen.is_reading() {
+        return model.say(Severity::Info, "still reading the files", "");
+    }
+    screen.files.retain(|_, files| !matches!(files, ImageFilesState::Failed(_)));
+    let view = screen.view(one);
+    let mut wanted: Vec<&ImageInfo> = view.unread();
+    if let Some(about) = view.shown().ok().filter(|about| !screen.files.contains_key(&about.manifest))
+        && !wanted.iter().any(|known| known.manifest == about.manifest)
+    {
+        // The image whose files are listed comes before images that are only checked.
+        wanted.insert(0, about);
+    }
+    let abouts: Vec<Arc<ImageInfo>> = wanted.into_iter().map(|about| Arc::new(about.clone())).collect();
+    if abouts.is_empty() {
+        screen.top = screen.rows(cells).len().saturating_sub(2);
+        return;
+    }
+    for about in &abouts {
+        let reading = LayerReadProgress { layer: 0, layers: about.layers.len(), bytes: 0, of: about.size() };
+        screen.files.insert(about.manifest.clone(), ImageFilesState::Reading(reading));
+    }
+    effects.push(Effect::ReadFiles { cluster: screen.cluster, image: screen.image.text.clone(), abouts });
+    screen.tell(one, now, offset);
+}

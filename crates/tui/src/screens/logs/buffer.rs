@@ -3,12 +3,14 @@
 
 use std::collections::VecDeque;
 
-use crate::filter::TextFilter;
 use pinnace_core::logs::{LogEntry, is_late};
 use pinnace_core::time::Time;
 
+use crate::filter::TextFilter;
+
 /// The most lines that are kept; older ones are dropped.
 const MOST_LINES: usize = 100_000;
+
 /// The most memory that the texts of all lines take, in bytes.
 const MOST_BYTES: usize = 24 << 20;
 
@@ -222,8 +224,9 @@ impl LogBuffer {
 mod tests {
     use std::sync::Arc;
 
-    use super::*;
     use pinnace_core::logs::{LogOrigin, LoggedTask, StyledText};
+
+    use super::*;
 
     fn line(at: impl Into<Option<i64>>, task: &str, text: &str) -> LogEntry {
         let task = Arc::new(LoggedTask { id: task.to_owned(), ..LoggedTask::default() });

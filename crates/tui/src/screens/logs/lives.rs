@@ -1,10 +1,12 @@
 //! The lives of a task: the tasks of one slot, one after another.
 
-use crate::screens::logs::state::LogsState;
+use std::time::Duration;
+
 use pinnace_core::swarm::{Task, TaskState, share_slot};
 use pinnace_core::time::Time;
 use pinnace_core::world::World;
-use std::time::Duration;
+
+use crate::screens::logs::LogsState;
 
 /// The time after which a running task has surely written what it writes at its start.
 const SETTLED: Duration = Duration::from_secs(60);

@@ -1,8 +1,500 @@
 //! The screen of logs: the lines of a service, of a group or of one task.
 
-pub mod buffer;
+mod buffer;
 mod lives;
-pub mod scroll;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+mod scroll;
+mod view;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use pinnace_core::finding::Severity;
+use pinnace_core::logs::{LogGap, LogNews, LoggedTask, parse_since};
+use pinnace_core::plan::{Scope, plural};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::Service;
+use pinnace_core::time::Time;
+use pinnace_core::world::World;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::buffer::{LineNumber, LogBuffer};
+use self::scroll::{LogPage, LogPosition};
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::layout;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::selection::Selection;
+use crate::model::unavailable::Unavailable;
+use crate::msg::{Effect, Msg};
+use crate::prompts::FooterInputPurpose;
+use crate::screens::{ActionOutcome, Click, Closed, LogSubject, News, Resolution, Screen, commands, resolve_common};
+use crate::wrap::width;
+
+/// The log of some services, as far as it was received.
+#[derive(Clone, Debug)]
+pub struct LogsState {
+    pub cluster: ClusterId,
+    /// The number of this reading: reports of an earlier one are dropped.
+    pub log: u64,
+    pub subject: LogSubject,
+    pub lines: LogBuffer,
+    /// The first row shown; `None` follows the end of the log.
+    pub top: Option<LogPosition>,
+    /// Set if long lines continue on the next row.
+    pub is_wrapped: bool,
+    /// The number of cells that are scrolled out at the left.
+    pub column: usize,
+    /// The first row shown before the text of the search was typed, which searches from there.
+    pub searched_from: Option<LogPosition>,
+    /// The match that the search moved to last.
+    pub current: Option<LineNumber>,
+    /// The start of the log that the operator set, and its text.
+    pub since: Option<(Time, String)>,
+    /// The missing parts, as the reader reports them.
+    pub gaps: Vec<LogGap>,
+    /// The services whose log driver the engine cannot read.
+    pub unreadable: Vec<LogGap>,
+    /// Set once all lines that existed at the beginning were received.
+    pub is_complete: bool,
+    /// The reason why no more lines come; `None` while the log is open.
+    pub ended: Option<String>,
+    /// The time at which the task that ended last was chosen, while the swarm may still answer that another one ended after it.
+    pub last_chosen: Option<Time>,
+    /// The tasks that wrote lines, in the order in which they appeared.
+    pub tasks: BTreeMap<String, TaskLabel>,
+}
+
+/// The label of a task beside its lines.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskLabel {
+    /// The name: slot and node, and the member in the log of a group.
+    pub text: String,
+    /// The number that gives the task its colour.
+    pub nth: usize,
+    /// Set once the task is known to have ended. Its successor has the same slot, and often the same node.
+    pub has_ended: bool,
+}
+
+impl TaskLabel {
+    /// Returns the text beside the lines: `1@mgr-2`, or `1@mgr-2 ended`.
+    pub(crate) fn describe(&self) -> String {
+        if self.has_ended { format!("{} ended", self.text) } else { self.text.clone() }
+    }
+}
+
+impl LogsState {
+    /// Adds the label of a task that wrote a line.
+    pub(crate) fn add_task(&mut self, task: &LoggedTask) {
+        if self.tasks.contains_key(&task.id) {
+            return;
+        }
+        let name = task.short_name();
+        let text = clean(&if self.subject.is_group { format!("{} {name}", task.member) } else { name });
+        let nth = self.tasks.len();
+        self.tasks.insert(task.id.clone(), TaskLabel { text, nth, has_ended: false });
+    }
+
+    /// Returns the width of the column with the names of the tasks; zero for a single task, which the title names.
+    pub(crate) fn label_cells(&self, room: usize) -> usize {
+        if self.lines.task().is_some() {
+            return 0;
+        }
+        let widest = self.tasks.values().map(|label| width(&label.describe())).max().unwrap_or(0);
+        widest.min(if room < 100 { 16 } else { 30 }) + 1
+    }
+
+    /// Returns the width of the column with the times: with their dates if the oldest shown line is not from today.
+    pub(crate) fn time_cells(&self, now: Time, offset: i32) -> usize {
+        let oldest = self.lines.shown().find_map(|line| line.entry.at);
+        if oldest.is_some_and(|at| at.date(offset) != now.date(offset)) { 15 } else { 9 }
+    }
+
+    /// Returns the place for the lines on a screen of this size, with times as wide as `time_cells`.
+    pub(crate) fn page(&self, rows: usize, room: usize, time_cells: usize) -> LogPage {
+        // A blank, the time, the task, and the mark of the error stream.
+        let cells = room.saturating_sub(1 + time_cells + self.label_cells(room) + 2);
+        LogPage { rows, cells, is_wrapped: self.is_wrapped }
+    }
+
+    /// Returns whether there is anything to say in a line of its own: missing parts, or the end of the log.
+    pub(crate) fn has_notes(&self) -> bool {
+        !self.gaps.is_empty() || !self.unreadable.is_empty() || self.ended.is_some()
+    }
+
+    /// Opens the logs of some services, and follows them; with a task, only its lines are shown.
+    pub(crate) fn open(
+        model: &mut Model,
+        cluster: ClusterId,
+        subject: LogSubject,
+        task: Option<String>,
+        effects: &mut Vec<Effect>,
+    ) -> Self {
+        let mut lines = LogBuffer::default();
+        let world = model.clusters.get(cluster).map(|one| &one.world);
+        let chosen = task.map(|id| {
+            let tasks = subject.services.iter().flat_map(|service| world.map_or(&[][..], |world| world.tasks(service)));
+            let chosen = tasks.into_iter().find(|task| task.id == id);
+            world.zip(chosen).map_or(id, |(world, chosen)| lives::telling(world, chosen, model.now).id.clone())
+        });
+        lines.set_task(chosen);
+        let unreadable = model.clusters.get(cluster).map(|one| unreadable(&one.world, &subject)).unwrap_or_default();
+        let mut logs = Self {
+            cluster,
+            log: 0,
+            subject,
+            lines,
+            top: None,
+            is_wrapped: false,
+            column: 0,
+            searched_from: None,
+            current: None,
+            since: None,
+            gaps: Vec::new(),
+            unreadable,
+            is_complete: false,
+            ended: None,
+            last_chosen: None,
+            tasks: std::collections::BTreeMap::new(),
+        };
+        read(model, &mut logs, effects);
+        logs
+    }
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::Search,
+    Action::NextMatch,
+    Action::PreviousMatch,
+    Action::Filter,
+    Action::ClearFilter,
+    Action::EarlierTask,
+    Action::LaterTask,
+    Action::Follow,
+    Action::Wrap,
+    Action::Since,
+    Action::SaveLog,
+    Action::Copy,
+];
+
+impl Screen for LogsState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Logs
+    }
+
+    fn title(&self) -> String {
+        format!("{} › logs", clean(&self.subject.name))
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let one = model.clusters.get(self.cluster);
+        let LogSubject { group, services, name, is_group } = &self.subject;
+        let selection = Selection::new(self.cluster, Unavailable::NotHere).with_group(group);
+        let selection = Selection { task: self.lines.task().map(str::to_owned), ..selection };
+        let Some(id) = services.first().filter(|_| !is_group) else { return selection.with_scope(Scope::Group) };
+        let selection = selection.with_service(one, id, name);
+        let Some(service) = one.and_then(|one| one.world.services.get(id)) else { return selection };
+        selection.with_scope(Scope::Service(service.name.clone())).with_image_of(Some(service))
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::Logs => Err(Unavailable::Obstacle("they are shown already".to_owned())),
+            Action::History => Ok(commands::open_history(model, selection)),
+            _ => check(model, self, action).and_then(|()| resolve_common(model, selection, action)),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let page = page(model, self);
+        let step = isize::try_from(page.rows.saturating_sub(1).max(1)).unwrap_or(1);
+        if action == Action::Filter {
+            return ActionOutcome::prompt(FooterInputPurpose::LogFilter);
+        }
+        self.last_chosen = None;
+        let by = |by: isize| page.moved(&self.lines, self.top, by);
+        match action {
+            Action::Down => self.top = by(1),
+            Action::Up => self.top = by(-1),
+            Action::PageDown => self.top = by(step),
+            Action::PageUp => self.top = by(-step),
+            Action::Top => self.top = self.lines.nth_shown(0).map(|line| LogPosition { line, row: 0 }),
+            Action::Bottom => self.top = None,
+            Action::Follow => self.top = if self.top.is_none() { page.held(&self.lines, None) } else { None },
+            Action::Left => self.column = self.column.saturating_sub(SIDEWAYS),
+            Action::Right if !self.is_wrapped => self.column = (self.column + SIDEWAYS).min(WIDEST),
+            Action::Wrap => (self.is_wrapped, self.column) = (!self.is_wrapped, 0),
+            Action::NextMatch | Action::PreviousMatch => move_to_match(model, self, page, action),
+            Action::EarlierTask | Action::LaterTask => show_task(model, self, action, effects),
+            Action::Search => {
+                self.searched_from = self.top;
+                return ActionOutcome::prompt(FooterInputPurpose::LogSearch);
+            }
+            Action::Since => return ActionOutcome::prompt(FooterInputPurpose::LogSince),
+            Action::SaveLog => save(model, self, effects),
+            Action::ClearFilter => {
+                self.lines.set_filter("");
+                self.lines.set_search("");
+                self.current = None;
+            }
+            Action::Copy => copy_page(model, self, page, effects),
+            _ => return ActionOutcome::NotMine,
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        let world = model.clusters.get(self.cluster).map(|one| &one.world);
+        let label = match action {
+            Action::EarlierTask if self.lines.task().is_none() => "task that ended",
+            Action::LaterTask if world.is_none_or(|world| lives::later(world, self).is_none()) => "all tasks",
+            Action::Follow if self.top.is_none() => "pause",
+            _ => return None,
+        };
+        Some(label.to_owned())
+    }
+
+    fn names_rollback_target(&self, _: &Model) -> bool {
+        true
+    }
+
+    fn receive(&mut self, model: &mut Model, msg: &mut Msg) {
+        match msg {
+            Msg::Log { log, news } if *log == self.log => take(model, self, std::mem::replace(news, LogNews::Complete)),
+            Msg::LogEnded { log, why } if *log == self.log => {
+                self.is_complete = true;
+                self.ended = Some(why.as_deref().map_or_else(|| "the log has ended".to_owned(), clean));
+            }
+            _ => {}
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        if news.knowledge && news.is_on_top {
+            follow_ended_tasks(model, self);
+        }
+    }
+
+    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<String> {
+        self.subject.services.clone()
+    }
+
+    fn line(&self, what: FooterInputPurpose) -> Option<&str> {
+        match what {
+            FooterInputPurpose::LogFilter => Some(self.lines.filter().typed()),
+            FooterInputPurpose::LogSearch => Some(self.lines.search().typed()),
+            FooterInputPurpose::LogSince => Some(self.since.as_ref().map_or("", |(_, text)| text)),
+            _ => None,
+        }
+    }
+
+    fn take_line(&mut self, model: &mut Model, what: FooterInputPurpose, text: &str) {
+        let page = page(model, self);
+        match what {
+            FooterInputPurpose::LogFilter => self.lines.set_filter(text),
+            FooterInputPurpose::LogSearch => {
+                self.lines.set_search(text);
+                self.top = self.searched_from;
+                // The newest match that is not below the screen, else the first one below it.
+                let last = page.rows(&self.lines, self.top).last().and_then(|(nth, _)| self.lines.nth_shown(*nth));
+                let matches = self.lines.matches();
+                let above = matches.partition_point(|number| Some(*number) <= last);
+                self.current = matches.get(above.saturating_sub(1)).copied();
+                if let Some(line) = self.current {
+                    self.top = page.revealed(&self.lines, self.top, line);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn enter_line(
+        &mut self,
+        model: &mut Model,
+        what: FooterInputPurpose,
+        text: &str,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), String> {
+        if what != FooterInputPurpose::LogSince {
+            return Ok(());
+        }
+        // The log is read again. Lines of tasks that were removed stay: the engine no longer has them.
+        let since = if text.trim().is_empty() {
+            None
+        } else {
+            Some((parse_since(text, model.now, model.offset)?, text.trim().to_owned()))
+        };
+        self.since = since;
+        let world = model.clusters.get(self.cluster).map(|one| &one.world);
+        let is_known = |world: &World, id: &str| {
+            self.subject.services.iter().any(|service| world.tasks(service).iter().any(|task| task.id == id))
+        };
+        self.lines.keep_only(|id| world.is_some_and(|world| !is_known(world, id)));
+        read(model, self, effects);
+        Ok(())
+    }
+
+    fn click(&mut self, _: &mut Model, _: u16, _: u16) -> Option<Click> {
+        // The line under the mouse stays there.
+        self.top.is_none().then_some(Click::Press(Action::Follow))
+    }
+
+    fn close(&mut self, _: &mut Model, effects: &mut Vec<Effect>) -> Closed {
+        effects.push(Effect::StopLogs);
+        Closed::ForGood
+    }
+}
+
+/// The number of cells that one key scrolls sideways, and the most.
+const SIDEWAYS: usize = 20;
+
+const WIDEST: usize = 8000;
+
+/// How long the answer counts that another task ended last. Later, the operator reads.
+const ASKED: Duration = Duration::from_secs(3);
+
+/// Returns the services whose log driver the engine cannot read.
+fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
+    let services = subject.services.iter().filter_map(|id| world.services.get(id));
+    let gap = |service: &Service| {
+        let reason = format!("the engine cannot read the log driver `{}`", service.unreadable_log.as_ref()?);
+        Some(LogGap { source: service.name.clone(), reason })
+    };
+    services.filter_map(gap).collect()
+}
+
+/// Reads the log of the top screen from its beginning.
+fn read(model: &mut Model, logs: &mut LogsState, effects: &mut Vec<Effect>) {
+    model.logs_read += 1;
+    let log = model.logs_read;
+    (logs.log, logs.is_complete, logs.ended, logs.top, logs.current) = (log, false, None, None, None);
+    logs.gaps.clear();
+    let (cluster, services) = (logs.cluster, logs.subject.services.clone());
+    effects.push(Effect::FollowLogs { cluster, log, services, since: logs.since.as_ref().map(|(at, _)| *at) });
+}
+
+/// Takes a report of the reader in.
+pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
+    let known = logs.tasks.len();
+    match news {
+        LogNews::Complete => logs.is_complete = true,
+        LogNews::Gaps(gaps) => logs.gaps = gaps,
+        LogNews::Lines { lines, is_past } => {
+            for line in &lines {
+                logs.add_task(&line.task);
+            }
+            let rows = logs.top.iter_mut().chain(&mut logs.searched_from);
+            let mut marks: Vec<&mut LineNumber> = rows.map(|top| &mut top.line).collect();
+            marks.extend(&mut logs.current);
+            logs.lines.add(lines, is_past, &mut marks);
+        }
+    }
+    if let Some(one) = model.clusters.get(logs.cluster).filter(|_| logs.tasks.len() > known) {
+        lives::mark_ended(&one.world, logs);
+    }
+}
+
+/// Returns the place for the lines of the top screen.
+fn page(model: &Model, logs: &LogsState) -> LogPage {
+    let body = model.body();
+    let rows = usize::from(layout::titled(body, 1 + u16::from(logs.has_notes())).list.height);
+    logs.page(rows, usize::from(body.width).saturating_sub(1), logs.time_cells(model.now, model.offset))
+}
+
+/// Checks whether an action is possible on a log.
+fn check(model: &Model, logs: &LogsState, action: Action) -> Result<(), Unavailable> {
+    let world = model.clusters.get(logs.cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let (is_possible, reason) = match action {
+        Action::Follow | Action::Copy | Action::SaveLog => {
+            (logs.lines.count_shown() > 0, Unavailable::Obstacle("no line is shown".to_owned()))
+        }
+        Action::EarlierTask => (lives::earlier(world, logs).is_some(), Unavailable::NoOtherTask),
+        Action::LaterTask => (logs.lines.task().is_some(), Unavailable::NoOtherTask),
+        Action::NextMatch | Action::PreviousMatch if logs.lines.search().is_empty() => (false, Unavailable::NoSearch),
+        Action::NextMatch | Action::PreviousMatch => (!logs.lines.matches().is_empty(), Unavailable::NoMatch),
+        _ => return Ok(()),
+    };
+    if is_possible { Ok(()) } else { Err(reason) }
+}
+
+/// Copies the texts of the lines on the screen.
+fn copy_page(model: &mut Model, logs: &LogsState, page: LogPage, effects: &mut Vec<Effect>) {
+    let mut rows: Vec<usize> = page.rows(&logs.lines, logs.top).into_iter().map(|(nth, _)| nth).collect();
+    rows.dedup();
+    let line = |nth: &usize| Some(logs.lines.line(logs.lines.nth_shown(*nth)?)?.entry.text.as_str());
+    let text = rows.iter().filter_map(line).collect::<Vec<_>>().join("\n");
+    copy(model, &text, effects);
+}
+
+/// Moves to the next or the previous match.
+fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action: Action) {
+    let matches = logs.lines.matches();
+    let from = logs.current.unwrap_or_default();
+    let (found, around, end) = if action == Action::NextMatch {
+        (matches.get(matches.partition_point(|number| *number <= from)), matches.front(), "first")
+    } else {
+        let before = matches.partition_point(|number| *number < from).checked_sub(1);
+        (before.and_then(|at| matches.get(at)), matches.back(), "last")
+    };
+    let goes_around = found.is_none();
+    let Some(line) = found.or(around).copied() else { return };
+    logs.current = Some(line);
+    logs.top = page.revealed(&logs.lines, logs.top, line);
+    if goes_around {
+        model.say(Severity::Info, format!("went on at the {end} match"), "");
+    }
+}
+
+/// Shows the earlier or the later task of a slot, from its end.
+fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut Vec<Effect>) {
+    let now = model.now;
+    let Some(world) = model.clusters.get(logs.cluster).map(|one| &one.world) else { return };
+    if action == Action::EarlierTask && logs.lines.task().is_none() {
+        // Its last lines are here before the swarm is asked again how its tasks are.
+        logs.last_chosen = Some(now);
+        effects.push(Effect::Refresh { cluster: logs.cluster });
+    }
+    let task = if action == Action::EarlierTask { lives::earlier(world, logs) } else { lives::later(world, logs) };
+    logs.lines.set_task(task);
+    (logs.top, logs.current) = (None, None);
+}
+
+/// Marks the tasks that ended, and moves from the one that was chosen as the last of them to one that ended after it, once the
+/// swarm says so.
+pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
+    if let Some(one) = model.clusters.get(logs.cluster) {
+        lives::mark_ended(&one.world, logs);
+    }
+    let Some(chosen) = logs.last_chosen else { return };
+    if model.now.since(chosen) > ASKED {
+        logs.last_chosen = None;
+        return;
+    }
+    let last = model.clusters.get(logs.cluster).and_then(|one| lives::last_ended(&one.world, logs));
+    if let Some(last) = last.filter(|last| logs.lines.task() != Some(&last.id)) {
+        let id = last.id.clone();
+        logs.lines.set_task(Some(id));
+        (logs.top, logs.current) = (None, None);
+    }
+}
+
+/// Saves the shown lines.
+fn save(model: &mut Model, logs: &LogsState, effects: &mut Vec<Effect>) {
+    let (now, offset) = (model.now, model.offset);
+    let count = logs.lines.count_shown();
+    let mut text = String::new();
+    for line in logs.lines.shown() {
+        text.push_str(&line.entry.describe(offset));
+        text.push('\n');
+    }
+    let name = format!("{}-{}-{}", logs.subject.name, now.date(offset), now.clock(offset).replace(':', ""));
+    effects.push(Effect::SaveLog { name, text });
+    model.say(Severity::Info, format!("saving {count} {} …", plural(count, "line")), "");
+}

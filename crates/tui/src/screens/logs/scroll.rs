@@ -131,8 +131,9 @@ impl LogPage {
 mod tests {
     use std::sync::Arc;
 
-    use super::*;
     use pinnace_core::logs::{LogEntry, LogOrigin, StyledText};
+
+    use super::*;
 
     fn lines(texts: &[&str]) -> LogBuffer {
         let mut lines = LogBuffer::default();

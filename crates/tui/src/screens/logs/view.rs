@@ -2,6 +2,11 @@
 
 use std::ops::Range;
 
+use pinnace_core::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
+use pinnace_core::plan::plural;
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::Time;
+use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
@@ -9,20 +14,14 @@ use ratatui::style::{Modifier, Style};
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::layout;
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
-use crate::screens::logs::lives;
 use crate::screens::logs::scroll::LogRow;
-use crate::screens::logs::state::{LogsState, TaskLabel};
-use crate::state::State;
-use crate::wrap::front;
-use pinnace_core::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
-use pinnace_core::plan::plural;
-use pinnace_core::sanitize::clean;
-use pinnace_core::time::Time;
-use pinnace_core::world::ConnectionState;
-
+use crate::screens::logs::{LogsState, TaskLabel, lives};
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::width::middle;
+use crate::wrap::front;
 
 /// The most bytes of one cell: a character with its accents.
 const CELL_BYTES: usize = 20;
@@ -32,12 +31,12 @@ const TASKS: [StyleRole; 5] =
     [StyleRole::TintBlue, StyleRole::TintGreen, StyleRole::TintViolet, StyleRole::TintCyan, StyleRole::TintAmber];
 
 /// Draws the screen of logs.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &LogsState) {
-    let body = layout::ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &LogsState) {
+    let body = ScreenArea::from(area);
     let parts = layout::titled(body, 1 + u16::from(screen.has_notes()));
-    let time_cells = screen.time_cells(state.now, state.offset);
-    let view = LogView { state, theme, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
-    let (summary, list) = (crate::view::area(parts.summary), crate::view::area(parts.list));
+    let time_cells = screen.time_cells(model.now, model.offset);
+    let view = LogView { model: model, theme, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
+    let (summary, list) = (rect(parts.summary), rect(parts.list));
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
     draw(frame, summary, 0, &view.title(rows.last()).line());
     if let Some(notes) = view.notes() {
@@ -61,7 +60,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
 }
 
 struct LogView<'a> {
-    state: &'a State,
+    model: &'a Model,
     theme: &'a Theme,
     screen: &'a LogsState,
     room: usize,
@@ -111,27 +110,27 @@ impl<'a> LogView<'a> {
 
     /// Returns whether new lines may be missing because the swarm does not answer.
     fn is_cut_off(&self) -> bool {
-        let world = self.state.clusters.get(self.screen.cluster).map(|one| &one.world);
+        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
         world.is_some_and(|world| matches!(world.link, ConnectionState::Lost { .. }))
     }
 
     /// Returns whether only the lines of a task are shown that writes no more.
     fn is_of_ended_task(&self) -> bool {
-        let world = self.state.clusters.get(self.screen.cluster).map(|one| &one.world);
+        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
         let task = world.and_then(|world| lives::shown_task(world, self.screen));
         self.screen.lines.task().is_some() && task.is_none_or(|task| task.state.is_over())
     }
 
     /// Formats a time of day, with the date if wanted.
     fn time(&self, at: Time, has_date: bool) -> String {
-        let (date, clock) = (at.date(self.state.offset), at.clock(self.state.offset));
+        let (date, clock) = (at.date(self.model.offset), at.clock(self.model.offset));
         if has_date { format!("{} {clock}", date.get(5..).unwrap_or_default()) } else { clock }
     }
 
     /// Describes the task whose lines are shown alone, and how it ended.
     fn task(&self) -> Option<String> {
         let id = self.screen.lines.task()?;
-        let world = &self.state.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters.get(self.screen.cluster)?.world;
         let label = self.screen.tasks.get(id).map(|label| label.text.clone());
         let Some(task) = lives::shown_task(world, self.screen) else {
             return Some(format!("task {}, removed", label.unwrap_or_else(|| id.chars().take(8).collect())));
@@ -142,7 +141,7 @@ impl<'a> LogView<'a> {
             (Some(slot), None) => slot.to_string(),
             (None, node) => node.unwrap_or_default(),
         };
-        let is_old = |at: Time| self.state.now.date(self.state.offset) != at.date(self.state.offset);
+        let is_old = |at: Time| self.model.now.date(self.model.offset) != at.date(self.model.offset);
         let since = task.since.map(|at| self.time(at, is_old(at))).unwrap_or_default();
         if !task.state.is_over() {
             return Some(format!("task {name}, {} since {since}", task.state.as_str()));
@@ -164,7 +163,7 @@ impl<'a> LogView<'a> {
             .map(|gap| format!("{} ({})", clean(&gap.source), clean(&gap.reason)));
         let gaps: Vec<String> = gaps.collect();
         let missing = (!gaps.is_empty()).then(|| format!("lines missing from {}", gaps.join(", ")));
-        let again = self.state.config.keymap.keys_for(KeyContext::Logs, Action::Since);
+        let again = self.model.config.keymap.keys_for(KeyContext::Logs, Action::Since);
         let again =
             again.filter(|_| self.screen.ended.is_some()).map(|key| format!("press {key} and enter to read it again"));
         let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(again).collect();
@@ -176,7 +175,7 @@ impl<'a> LogView<'a> {
     /// Says why no line is shown.
     fn why_empty(&self) -> String {
         let (screen, all) = (self.screen, self.screen.lines.len());
-        let keymap = &self.state.config.keymap;
+        let keymap = &self.model.config.keymap;
         let key = |action, what: &str| {
             keymap.keys_for(KeyContext::Logs, action).map(|key| format!("; {key} {what}")).unwrap_or_default()
         };

@@ -1,8 +1,143 @@
 //! The node screen: whether the machine of a node can be stopped, what depends on it, and its tasks.
 
-pub(crate) mod required_queries;
-pub mod state;
-pub(crate) mod summary_view;
-pub(crate) mod tasks;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::collections::BTreeSet;
+
+use pinnace_core::node_report::node_report_queries;
+use pinnace_core::plan::Scope;
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKey;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext};
+use crate::config::Theme;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::nodes::{self, WatchedNode};
+use crate::model::selection::Selection;
+use crate::model::tasks::is_bad;
+use crate::model::timeline::HistoryScope;
+use crate::model::unavailable::Unavailable;
+use crate::motion::{ListState, to_next};
+use crate::msg::Effect;
+use crate::screens::{
+    ActionOutcome, Click, Closed, FooterPlace, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
+};
+use crate::widgets::tasks::task_dialog;
+use crate::{layout, motion};
+
+/// One node, and the cursor in its tasks.
+#[derive(Clone, Debug)]
+pub struct NodeScreenState {
+    pub watched: WatchedNode,
+    pub scroll: ListState,
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] =
+    &[Action::Open, Action::NodeActions, Action::Details, Action::NextTrouble, Action::PreviousTrouble];
+
+impl Screen for NodeScreenState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Node
+    }
+
+    fn title(&self) -> String {
+        format!("node {}", clean(&self.watched.name))
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let one = model.clusters.get(self.watched.cluster);
+        let node = one.and_then(|one| one.world.nodes.get(&self.watched.node)).map(|node| node.id.clone());
+        let nothing =
+            Selection { node, rolls_back_nodes: true, ..Selection::new(self.watched.cluster, Unavailable::NoRow) };
+        let tasks = one.map(|one| nodes::watched_tasks(&one.world, &self.watched)).unwrap_or_default();
+        let Some(task) = tasks.get(self.scroll.at) else { return nothing };
+        let selection = Selection { task: Some(task.id.clone()), ..nothing }.with_service(one, &task.service, "");
+        let Some(service) = one.and_then(|one| one.world.services.get(task.service.as_str())) else { return selection };
+        let selection = selection.with_group(&GroupKey::of(service)).with_scope(Scope::Service(service.name.clone()));
+        selection.with_image_of(Some(service))
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        let (cluster, nodes) = (self.watched.cluster, GroupKey::nodes());
+        match action {
+            // The changes of all nodes share one history, with one way back.
+            Action::Rollback => commands::rollback(model, selection, (nodes, Scope::Group)),
+            Action::History => Ok(commands::open_change(model, cluster, &nodes)
+                .unwrap_or_else(|| Intent::history(model.active, HistoryScope::Group(nodes)))),
+            Action::Open => commands::open_service(selection),
+            Action::Details => local_if(selection.task.is_some(), action, Unavailable::NoRow),
+            Action::NextTrouble | Action::PreviousTrouble => {
+                let tasks = nodes::watched_tasks(&model.clusters[cluster].world, &self.watched);
+                local_if(tasks.into_iter().any(is_bad), action, Unavailable::NothingWrong)
+            }
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, _: &mut Vec<Effect>) -> ActionOutcome {
+        let (page, world) = (page(model, self), &model.clusters[self.watched.cluster].world);
+        let listed = nodes::watched_tasks(world, &self.watched);
+        match action {
+            Action::Details => {
+                let task = listed.get(self.scroll.at);
+                ActionOutcome::show(task.map(|task| task_dialog(world, task, world.service_name(task), model.offset)))
+            }
+            Action::NextTrouble | Action::PreviousTrouble => {
+                let bad: Vec<bool> = listed.into_iter().map(is_bad).collect();
+                to_next(&mut self.scroll, &bad, page, action == Action::NextTrouble);
+                ActionOutcome::Handled
+            }
+            _ => ActionOutcome::handled(motion::scroll(&mut self.scroll, action, listed.len(), page)),
+        }
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+        match action {
+            Action::Rollback => Some(commands::undone_node_change(model, selection)),
+            Action::Open => Some("service".to_owned()),
+            Action::NodeActions => Some("actions".to_owned()),
+            Action::Logs if model.size.width >= 100 => Some("service logs".to_owned()),
+            _ => None,
+        }
+    }
+
+    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        if action == Action::Rollback && !is_possible { FooterPlace::Hidden } else { FooterPlace::Usual }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        self.watched.follow_up(model, news.knowledge);
+    }
+
+    fn wanted_facts(&self, model: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
+        node_report_queries(&model.clusters[cluster].world, &self.watched.node)
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        let body = model.body();
+        let mut list = layout::titled(body, view::summary_rows(model, &self.watched, body)).list;
+        // The headings of the columns.
+        let _ = list.take_top(1);
+        Some(Click::Item { selected: self.scroll.at, clicked: self.scroll.top + list.line_at(column, row)? })
+    }
+
+    fn close(&mut self, _: &mut Model, _: &mut Vec<Effect>) -> Closed {
+        Closed::ForNow
+    }
+}
+
+/// Returns the height of the list of tasks in lines.
+fn page(model: &Model, screen: &NodeScreenState) -> usize {
+    let rows = view::summary_rows(model, &screen.watched, model.body());
+    // One line is taken by the column headings.
+    usize::from(layout::titled(model.body(), rows).list.height.saturating_sub(1))
+}

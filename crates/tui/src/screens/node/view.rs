@@ -8,34 +8,34 @@
 //!  TASKS                     STATE        IMAGE                 SINCE  ERROR
 //! ```
 
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::screens::fleet::row_view::ago;
-use crate::screens::node::state::NodeScreenState;
-use crate::screens::node::{summary_view, tasks};
-use crate::screens::service::view::put_error;
-use crate::state::State;
+use crate::layout::{ScreenArea, rect};
+use crate::model::nodes::{self, WatchedNode};
+use crate::model::{Model, ago, tasks};
+use crate::screens::node::NodeScreenState;
 use crate::widgets::detail_lines::LABEL;
-use crate::widgets::fleet_detail_panel::named_task_image;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::symbols as signs;
+use crate::widgets::node_summary::{self, lines};
+use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
+use crate::widgets::tasks::{named_task_image, put_error};
 use crate::widgets::width::middle;
-use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
-use pinnace_core::world::World;
 
 /// Draws the node screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &NodeScreenState) {
-    let body = layout::ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
-    let parts = layout::titled(body, summary_view::rows(state, screen, body));
-    let Some(cluster) = state.clusters.get(screen.cluster) else { return };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &NodeScreenState) {
+    let body = ScreenArea::from(area);
+    let parts = layout::titled(body, summary_rows(model, &screen.watched, body));
+    let Some(cluster) = model.clusters.get(screen.watched.cluster) else { return };
     let room = usize::from(area.width).saturating_sub(1);
-    let summary = crate::view::area(parts.summary);
-    for (at, line) in summary_view::lines(state, screen, summary_view::room(state)).iter().enumerate() {
+    let summary = rect(parts.summary);
+    for (at, line) in node_summary::lines(model, &screen.watched, summary_room(model)).iter().enumerate() {
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1).column(StyleRole::Dim, line.label, LABEL);
         for (role, text) in &line.parts {
@@ -43,16 +43,16 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
         }
         draw(frame, summary, at, &pen.line());
     }
-    let list = crate::view::area(parts.list);
-    let table = table(&cluster.world, state, room);
+    let list = rect(parts.list);
+    let table = table(&cluster.world, model, room);
     draw(frame, list, 0, &table.heading(theme));
     let inner = Rect { y: list.y + 1, height: list.height.saturating_sub(1), ..list };
     let page = usize::from(inner.height);
-    let listed = tasks::listed(&cluster.world, screen);
+    let listed = nodes::watched_tasks(&cluster.world, &screen.watched);
     if listed.is_empty() {
         let mut pen = LineBuilder::new(theme, room);
-        let is_read = cluster.world.tasks_on_node(&screen.node, screen.opened).is_some();
-        let is_heard = cluster.world.nodes.get(&screen.node).is_some_and(|node| node.state == NodeState::Ready);
+        let is_read = cluster.world.tasks_on_node(&screen.watched.node, screen.watched.opened).is_some();
+        let is_heard = cluster.world.nodes.get(&screen.watched.node).is_some_and(|node| node.state == NodeState::Ready);
         let text = match (is_heard, is_read) {
             (false, _) => "no task is known; its containers may still run",
             (true, true) => "no tasks",
@@ -74,7 +74,7 @@ fn role(task: &Task) -> StyleRole {
     if tasks::is_past(task) { StyleRole::Dim } else { StyleRole::Text }
 }
 
-fn table<'a>(world: &'a World, state: &'a State, room: usize) -> TableColumns<'a, &'a Task> {
+fn table<'a>(world: &'a World, model: &'a Model, room: usize) -> TableColumns<'a, &'a Task> {
     let (service, image) = if room < 100 { (22, 20) } else { (34, 38) };
     let service = Column::left("TASKS", service, |pen, task: &&Task, cells| {
         let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
@@ -88,7 +88,7 @@ fn table<'a>(world: &'a World, state: &'a State, room: usize) -> TableColumns<'a
         pen.column(role(task), &format!("{}{slot}", middle(&name, cells.saturating_sub(slot.len() + 1))), cells);
     });
     let standing = Column::left("STATE", 13, |pen, task: &&Task, _| {
-        let (sign, word, sign_role) = signs::task_state(world, task, ascii(state));
+        let (sign, word, sign_role) = symbols::task_state(world, task, ascii(model));
         let is_stopping = tasks::is_past(task) && !task.state.is_over() && sign_role != StyleRole::Unknown;
         let word = if is_stopping { "stopping" } else { word };
         let text_role = if tasks::is_past(task) && !is_stopping { StyleRole::Dim } else { sign_role };
@@ -98,11 +98,25 @@ fn table<'a>(world: &'a World, state: &'a State, room: usize) -> TableColumns<'a
         pen.column(role(task), &named_task_image(task, cells.saturating_sub(1)), cells);
     });
     let since = Column::right("SINCE", 6, |task: &&Task| {
-        (StyleRole::Dim, task.since.map(|at| ago(state, at)).unwrap_or_default())
+        (StyleRole::Dim, task.since.map(|at| ago(model, at)).unwrap_or_default())
     });
     let error = Column::rest("ERROR", |pen, task: &&Task| {
-        let of_state = signs::task(task, ascii(state)).1;
+        let of_state = symbols::task(task, ascii(model)).1;
         put_error(pen, task, if tasks::is_past(task) { StyleRole::Dim } else { of_state });
     });
     TableColumns::new(room, vec![service.after(1), standing, image, since.after(1), error.after(2)])
+}
+
+/// The least number of rows for the tasks, with their headings and the blank line above.
+const TASKS: u16 = 8;
+
+/// Returns the height of the summary with the blank line below it; the tasks keep some rows.
+pub(crate) fn summary_rows(model: &Model, watched: &WatchedNode, body: ScreenArea) -> u16 {
+    let lines = u16::try_from(lines(model, watched, summary_room(model)).len()).unwrap_or(u16::MAX);
+    lines.saturating_add(1).min(body.height.saturating_sub(TASKS))
+}
+
+/// Returns the width of a text of the summary on the screen of a node.
+pub(crate) fn summary_room(model: &Model) -> usize {
+    usize::from(model.size.width).saturating_sub(LABEL + 3)
 }

@@ -1,166 +1,25 @@
-//! The completion of images in the pins: the proposals of the version manifest, then the tags of a repository.
-//!
-//! Nothing here blocks: an image that is not known yet joins the list when its query is answered. Queries are
-//! keyed by repository or image, so a late answer cannot change another list.
+//! The completion of images in the pins: the list under the cursor's line, and the image that it inserts.
 
-pub(crate) mod covered_services;
-pub mod descriptions;
-pub(crate) mod token;
+mod token;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::PinScope;
-use pinnace_core::registry::tags::{ProposedImage, TagCandidate};
-use pinnace_core::registry::{Fact, FactQuery, tags};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::registry::tags::TagCandidate;
 
-use crate::layout;
-use crate::screens::pins::completion::covered_services::CoveredServices;
-use crate::screens::pins::state::{EditedPins, PinsMode, PinsState};
-use crate::state::{ClusterState, Screen, State};
-
-pub use token::{PartialRef, PinImageValue};
-
-/// The value of a pin that follows the version manifest.
-pub(crate) const KEYWORD: &str = "manifest";
-/// The age from which a list of tags is loaded again on opening.
-pub(crate) const OLD: Duration = Duration::from_secs(300);
-
-/// The completion list under the cursor's line.
-#[derive(Clone, Debug)]
-pub struct CompletionState {
-    /// The line in which the list was opened.
-    pub line: usize,
-    /// The image text at the cursor when the list was opened.
-    pub opened_on: String,
-    /// The repository whose tags are listed, as written; `None` if neither the text nor a service names one.
-    pub repository: Option<String>,
-    /// The repository listed when the list was opened. Its tags are requested at once, those of a
-    /// repository typed later only after the pause.
-    pub first: Option<String>,
-    /// The typed text that filters the list.
-    pub typed: String,
-    /// True if the filter matches whole image references, since no tag is typed yet.
-    pub whole: bool,
-    /// All images that can be chosen, without the filter.
-    pub all: Vec<TagCandidate>,
-    /// The proposal that the word `manifest` stands for here; `None` if there is none.
-    pub keyword: Option<ProposedImage>,
-    /// The entries that match the filter, the best first.
-    pub found: Vec<Completion>,
-    /// The text of the chosen entry; `None` chooses the first.
-    pub chosen: Option<String>,
-    /// The index in `all` of the tag that a mistyped one may have meant; only if no tag matches.
-    pub meant: Option<usize>,
-    /// The first line shown.
-    pub top: usize,
-}
-
-/// An entry of the completion list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Completion {
-    /// The word `manifest`, which follows the version manifest.
-    Keyword,
-    /// The index of an image in [`CompletionState::all`].
-    Image(usize),
-}
-
-impl CompletionState {
-    /// Creates an empty list for a line, and for the image text at the cursor.
-    pub fn new(line: usize, opened_on: &str) -> Self {
-        Self {
-            line,
-            opened_on: opened_on.to_owned(),
-            repository: None,
-            first: None,
-            typed: String::new(),
-            whole: true,
-            all: Vec::new(),
-            keyword: None,
-            found: Vec::new(),
-            chosen: None,
-            meant: None,
-            top: 0,
-        }
-    }
-
-    /// Returns the image of an entry; `None` for the word `manifest`.
-    pub fn image(&self, pick: Completion) -> Option<&TagCandidate> {
-        match pick {
-            Completion::Keyword => None,
-            Completion::Image(at) => self.all.get(at),
-        }
-    }
-
-    /// Returns the text that an entry inserts.
-    pub fn text(&self, pick: Completion) -> &str {
-        self.image(pick).map_or(KEYWORD, |image| image.text.as_str())
-    }
-
-    /// Returns the index of the chosen entry among those that match.
-    pub fn index(&self) -> usize {
-        let chosen = self.chosen.as_deref();
-        let is_it = |pick: &Completion| match (chosen, self.image(*pick)) {
-            (None, _) => false,
-            (Some(chosen), None) => chosen == KEYWORD,
-            // Tags that turn out to name the same image are merged into one entry.
-            (Some(chosen), Some(image)) => {
-                let repository = image.text.strip_suffix(&image.tag).unwrap_or_default();
-                let tag = chosen.strip_prefix(repository);
-                image.text == chosen || tag.is_some_and(|tag| image.tags().any(|known| known == tag))
-            }
-        };
-        self.found.iter().position(is_it).unwrap_or(0)
-    }
-
-    /// Filters the images by a typed text.
-    pub(crate) fn filter(&mut self, typed: String) {
-        if self.typed != typed {
-            (self.typed, self.chosen) = (typed, None);
-        }
-        self.found = found(self);
-        self.meant = if self.found.is_empty() { similar(self) } else { None };
-        self.found.extend(self.meant.map(Completion::Image));
-    }
-
-    /// Returns the queries for the details of the images on the screen. If the rate limit of the registry is nearly used up,
-    /// only the chosen one is asked for.
-    pub(crate) fn image_queries(&self, cluster: &ClusterState, rows: usize) -> BTreeSet<FactQuery> {
-        let mut wants = BTreeSet::new();
-        let Some(repository) = &self.repository else { return wants };
-        let scarce = is_scarce(cluster, repository);
-        let chosen = self.found.get(self.index()).copied();
-        for pick in self.shown(rows).filter(|pick| !scarce || chosen == Some(*pick)) {
-            let Some(image) = self.image(pick) else { continue };
-            match cluster.facts.image(&image.text) {
-                Fact::Unknown | Fact::Pending => {
-                    wants.insert(FactQuery::Image(image.text.clone()));
-                }
-                Fact::Known { .. } => wants.extend(image.by_digest().map(FactQuery::ImageInfo)),
-                Fact::Failed { .. } => {}
-            }
-        }
-        wants
-    }
-
-    /// Returns the entries on the screen, for a list of `rows` lines.
-    pub fn shown(&self, rows: usize) -> impl Iterator<Item = Completion> {
-        self.found.iter().skip(self.top).take(rows).copied()
-    }
-}
+use self::token::PinImageValue;
+use crate::action::Action;
+use crate::model::Model;
+use crate::screens::pins::{EditedPins, PinsState, edit};
+use crate::widgets::tag_list::covered_services::CoveredServices;
+use crate::widgets::tag_list::{CompletionState, KEYWORD};
+use crate::{layout, motion};
 
 /// Returns the number of entries that fit on the screen.
-pub fn rows(state: &State) -> usize {
-    layout::choices(layout::pins(state.size, crate::update::body(state)).text)
-}
-
-/// Returns the pins screen on top and its text, while it is in text input.
-pub(crate) fn typing(state: &State) -> Option<(&PinsState, &EditedPins)> {
-    match state.screens.last() {
-        Some(Screen::Pins(screen)) if screen.mode == PinsMode::Editing => Some((screen, screen.text.as_ref()?)),
-        _ => None,
-    }
+pub fn rows(model: &Model) -> usize {
+    layout::choices(layout::pins(model.size, model.body()).text)
 }
 
 /// Finds the image value at the cursor.
@@ -208,21 +67,26 @@ fn key_of(text: &EditedPins, line: usize) -> Option<PinScope> {
 }
 
 /// Creates the list for the cursor's position; `None` if no image can be written there.
-pub(crate) fn opened(state: &State) -> Option<CompletionState> {
-    let (screen, text) = typing(state)?;
+pub(crate) fn opened(model: &Model, screen: &PinsState) -> Option<CompletionState> {
+    let text = screen.typed_text()?;
     let spot = under_cursor(text)?;
     let line = text.editor.cursor().0;
-    let cluster = state.clusters.get(screen.cluster)?;
+    let cluster = model.clusters.get(screen.cluster)?;
     let first = CoveredServices::new(cluster, &screen.group, key_of(text, line).as_ref()).repository(&spot.typed());
     Some(CompletionState { first, ..CompletionState::new(line, spot.text()) })
 }
 
 /// Updates the list for the typed text; loads it again if `moved`, which means that something was observed or
 /// learned. Returns `None` if no image is at the cursor any more.
-pub(crate) fn renewed(state: &State, mut list: CompletionState, moved: bool) -> Option<CompletionState> {
-    let (screen, text) = typing(state)?;
+pub(crate) fn renewed(
+    model: &Model,
+    screen: &PinsState,
+    mut list: CompletionState,
+    moved: bool,
+) -> Option<CompletionState> {
+    let text = screen.typed_text()?;
     let spot = under_cursor(text).filter(|_| text.editor.cursor().0 == list.line)?;
-    let cluster = state.clusters.get(screen.cluster)?;
+    let cluster = model.clusters.get(screen.cluster)?;
     let here = CoveredServices::new(cluster, &screen.group, key_of(text, list.line).as_ref());
     let typed = spot.typed();
     let repository = match &typed.tag {
@@ -244,7 +108,7 @@ pub(crate) fn renewed(state: &State, mut list: CompletionState, moved: bool) -> 
     if is_start && list.chosen.is_none() {
         list.chosen = Some(stands);
     }
-    list.top = layout::scrolled(list.top, (list.index(), 1), rows(state), list.found.len());
+    list.top = layout::scrolled(list.top, (list.index(), 1), rows(model), list.found.len());
     Some(list)
 }
 
@@ -253,33 +117,11 @@ fn names(image: &TagCandidate, text: &str) -> bool {
     text.strip_prefix(repository).is_some_and(|tag| image.tags().any(|known| known == tag))
 }
 
-/// Returns the entries that match the typed text. The word `manifest` follows
-/// the manifest's image, since both mean the same now.
-fn found(list: &CompletionState) -> Vec<Completion> {
-    let mut found: Vec<Completion> =
-        tags::matching(&list.all, &list.typed, list.whole).into_iter().map(Completion::Image).collect();
-    if list.keyword.is_some() && KEYWORD.starts_with(&list.typed) {
-        let is_asked = |pick: &Completion| {
-            list.image(*pick).and_then(|image| image.proposed.as_ref()).is_some_and(|proposal| !proposal.newer)
-        };
-        let asked = found.iter().position(is_asked).filter(|_| list.typed.is_empty());
-        let at = asked.map_or(0, |at| at + 1);
-        found.insert(at, Completion::Keyword);
-    }
-    found
-}
-
-/// Returns the tag that differs from the typed one by a typing mistake.
-fn similar(list: &CompletionState) -> Option<usize> {
-    let tag = pinnace_core::fuzzy::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
-    list.all.iter().position(|image| image.tag == tag)
-}
-
 /// Returns the list's queries: versions, tags, and the details of the images on the screen; while the operator
 /// types, only the versions and the tags of the first repository.
-pub(crate) fn queries(state: &State) -> BTreeSet<FactQuery> {
-    let Some((screen, text)) = typing(state) else { return BTreeSet::new() };
-    let (Some(list), Some(cluster)) = (&screen.complete, state.clusters.get(screen.cluster)) else {
+pub(crate) fn queries(model: &Model, screen: &PinsState) -> BTreeSet<FactQuery> {
+    let Some(text) = screen.typed_text() else { return BTreeSet::new() };
+    let (Some(list), Some(cluster)) = (&screen.complete, model.clusters.get(screen.cluster)) else {
         return BTreeSet::new();
     };
     let mut wants = BTreeSet::from([FactQuery::Versions]);
@@ -293,20 +135,60 @@ pub(crate) fn queries(state: &State) -> BTreeSet<FactQuery> {
     if !quiet && !untouched {
         return wants;
     }
-    wants.extend(list.image_queries(cluster, rows(state)));
+    wants.extend(list.image_queries(cluster, rows(model)));
     wants
 }
 
-/// Returns whether less than a quarter is left of a registry's rate limit
-/// (Docker Hub has one). The rest is kept for the pulls.
-fn is_scarce(cluster: &ClusterState, repository: &str) -> bool {
-    let host = ImageRef::parse(repository).map(|image| image.host).unwrap_or_default();
-    cluster.facts.allowance(&host).is_some_and(|left| left.remaining.saturating_mul(4) < left.limit)
+/// Opens the list under the cursor's line, with the images known so far.
+pub(crate) fn open(model: &mut Model, screen: &mut PinsState) {
+    let Some(list) = opened(model, screen) else { return };
+    if let Some(repository) = &list.first {
+        let one = &mut model.clusters[screen.cluster];
+        one.renew_old_tags(repository, model.now);
+    }
+    if let Some(list) = renewed(model, screen, list, true) {
+        screen.complete = Some(list);
+    }
+}
+
+/// Offers an action to the list; returns whether the list is open and carried the action out.
+pub(crate) fn run(model: &mut Model, screen: &mut PinsState, action: Action) -> bool {
+    let page = rows(model);
+    let Some(list) = &mut screen.complete else { return false };
+    match action {
+        Action::Open => take(model, screen),
+        Action::Back => screen.complete = None,
+        // A list that is opened again is loaded again.
+        Action::Complete => open(model, screen),
+        _ => {
+            let Some(at) = motion::moved(action, list.index(), list.found.len(), page) else { return false };
+            list.chosen = list.found.get(at).map(|pick| list.text(*pick).to_owned());
+        }
+    }
+    true
+}
+
+/// Inserts the chosen image and closes the list; the rest of the line stays.
+fn take(model: &Model, screen: &mut PinsState) {
+    let Some(list) = screen.complete.take() else { return };
+    let Some(pick) = list.found.get(list.index()) else { return };
+    let value = list.text(*pick).to_owned();
+    let Some(text) = screen.typed_text() else { return };
+    let Some(spot) = under_cursor(text) else { return };
+    let line = text.editor.cursor().0;
+    let touches = text.editor.lines().get(line).and_then(|it| it.chars().nth(spot.outer.start.saturating_sub(1)));
+    let gap = if touches == Some('=') && spot.outer.is_empty() { " " } else { "" };
+    let end = spot.outer.start + gap.len() + value.chars().count() + 1;
+    edit(model, screen, |editor| {
+        editor.replace_in_line(spot.outer, &format!("{gap}\"{value}\""));
+        // The cursor goes before the closing quote, so that typing can continue there.
+        editor.jump(line, end);
+    });
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::screens::pins::completion::*;
+    use super::*;
 
     #[test]
     fn where_an_image_stands() {

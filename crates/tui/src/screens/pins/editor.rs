@@ -1,10 +1,10 @@
 //! The text buffer of the pins editor. The text area serves as the editing model only:
 //! its key bindings are off, and its drawing is not used.
 
+use pinnace_core::sanitize;
 use tui_textarea::{CursorMove, TextArea};
 
 use crate::action::Action;
-use pinnace_core::sanitize;
 
 /// The most edits that can be undone.
 const UNDOS: usize = 1000;

@@ -7,47 +7,47 @@
 //!       │ hint: …
 //! ```
 
+use pinnace_core::finding::Finding;
+use pinnace_core::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
-use unicode_width::UnicodeWidthChar;
+use unicode_width::UnicodeWidthChar as _;
 
 use crate::config::{StyleRole, Theme};
-use crate::layout::ScreenArea;
-use crate::screens::pins::state::{EditedPins, PinsMode, PinsState};
-use crate::state::{ClusterState, State};
-use pinnace_core::finding::Finding;
-use pinnace_core::sanitize::clean;
-
-use crate::screens::pins::completion_view::CompletionLines;
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::screens::pins::{EditedPins, PinsMode, PinsState, completion};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, window};
-use crate::widgets::symbols as signs;
-use crate::widgets::width::{width, wrapped};
+use crate::widgets::symbols;
+use crate::widgets::tag_list::view::CompletionLines;
+use crate::wrap::{width, wrapped};
 
 /// The width in cells of the part before the text: sign, line number, blanks.
 const GUTTER: usize = 7;
 
 /// Draws the text, scrolled so that the cursor and the findings of its line are visible.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &PinsState, text: &EditedPins) {
-    let Some(cluster) = state.clusters.get(screen.cluster) else { return };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins) {
+    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { state, theme, screen, text, cluster, room };
+    let view = EditorRenderer { model: model, theme, screen, text, cluster, room };
     let list = view.completions(area);
     let EditorRows { rows, cursor, top } = view.rows(usize::from(area.height), list.as_ref());
     for (row, (_, line)) in rows.iter().skip(top).take(usize::from(area.height)).enumerate() {
         draw(frame, area, row, line);
     }
     if let Some(list) = list {
-        list.view(frame, area, cursor - top, state, theme);
+        list.view(frame, area, cursor - top, model, theme);
     }
 }
 
 /// Returns the line of the text that is in a row of its area.
-pub(crate) fn line_at(state: &State, screen: &PinsState, area: ScreenArea, row: usize) -> Option<usize> {
-    let (text, cluster) = (screen.text.as_ref()?, state.clusters.get(screen.cluster)?);
+pub(crate) fn line_at(model: &Model, screen: &PinsState, area: ScreenArea, row: usize) -> Option<usize> {
+    let (text, cluster) = (screen.text.as_ref()?, model.clusters.get(screen.cluster)?);
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { state, theme: &state.config.theme, screen, text, cluster, room };
-    let area = crate::view::area(area);
+    let view = EditorRenderer { model: model, theme: &model.config.theme, screen, text, cluster, room };
+    let area = rect(area);
     let all = view.rows(usize::from(area.height), view.completions(area).as_ref());
     all.rows.get(all.top + row).map(|(line, _)| *line)
 }
@@ -63,7 +63,7 @@ struct EditorRows {
 }
 
 struct EditorRenderer<'a> {
-    state: &'a State,
+    model: &'a Model,
     theme: &'a Theme,
     screen: &'a PinsState,
     text: &'a EditedPins,
@@ -74,9 +74,15 @@ struct EditorRenderer<'a> {
 impl EditorRenderer<'_> {
     /// Returns the open list of completions.
     fn completions(&self, area: Rect) -> Option<CompletionLines> {
-        let is_typing = self.screen.mode == PinsMode::Editing && self.state.modal.is_none();
+        let is_typing = self.screen.mode == PinsMode::Editing && self.model.focus.dialog.is_none();
         let list = self.screen.complete.as_ref().filter(|_| is_typing)?;
-        Some(CompletionLines::new(list, self.cluster, self.state, self.theme, area.width))
+        Some(CompletionLines::new(
+            list,
+            self.cluster,
+            self.model,
+            self.theme,
+            (area.width, completion::rows(self.model)),
+        ))
     }
 
     /// Lays out the lines that may be in view: a page before the cursor's line, and a page behind it.
@@ -113,7 +119,7 @@ impl EditorRenderer<'_> {
     fn line(&self, at: usize) -> Line<'static> {
         let text = self.text.editor.lines().get(at).map_or("", String::as_str);
         let worst = self.text.under(at).iter().map(|placed| placed.finding.severity).min();
-        let (sign, role) = worst.map_or((" ", StyleRole::Text), |worst| signs::severity(worst, ascii(self.state)));
+        let (sign, role) = worst.map_or((" ", StyleRole::Text), |worst| symbols::severity(worst, ascii(self.model)));
         let (row, column) = self.text.editor.cursor();
         let cursor = (row == at).then_some(column);
         let number = if cursor.is_some() { StyleRole::Accent } else { StyleRole::LineNumber };
@@ -134,7 +140,7 @@ impl EditorRenderer<'_> {
             let start: usize = text.chars().take(selected.start).map(|c| c.width().unwrap_or(0)).sum();
             skip = skip.min(start.saturating_sub(cells / 4));
         }
-        let typing = self.screen.mode == PinsMode::Editing && self.state.modal.is_none();
+        let typing = self.screen.mode == PinsMode::Editing && self.model.focus.dialog.is_none();
         let mut gone = 0;
         if skip > 0 {
             pen.put(StyleRole::Dim, "…");
@@ -177,7 +183,7 @@ impl EditorRenderer<'_> {
     }
 
     fn finding(&self, finding: &Finding, of_image: bool, lines: &mut Vec<Line<'static>>) {
-        let role = signs::severity(finding.severity, false).1;
+        let role = symbols::severity(finding.severity, false).1;
         let head = format!("{} {}: ", finding.severity, clean(&finding.code));
         let first = lines.len();
         self.wrapped(&[(role, format!("{head}{}", clean(&finding.message)))], lines);
@@ -202,7 +208,7 @@ impl EditorRenderer<'_> {
     }
 
     fn wrapped(&self, parts: &[(StyleRole, String)], lines: &mut Vec<Line<'static>>) {
-        let bar = if ascii(self.state) { "| " } else { "│ " };
+        let bar = if ascii(self.model) { "| " } else { "│ " };
         for (role, text) in parts {
             for piece in wrapped(text, self.room.saturating_sub(GUTTER + width(bar))) {
                 let mut pen = LineBuilder::new(self.theme, self.room);

@@ -1,12 +1,768 @@
 //! The pins screen of a group: the text, its findings, and completion of images.
 
-pub mod completion;
-pub(crate) mod completion_update;
-pub(crate) mod completion_view;
-pub(crate) mod editor;
-pub(crate) mod editor_view;
-pub(crate) mod required_queries;
-pub mod state;
-pub(crate) mod text_check;
-pub(crate) mod update;
-pub(crate) mod view;
+pub(crate) mod completion;
+pub mod editor;
+mod editor_view;
+mod registry_facts;
+mod text_check;
+mod view;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::check::SpannedFinding;
+use pinnace_core::finding::Severity;
+use pinnace_core::image::ImageRef;
+use pinnace_core::pins;
+use pinnace_core::pins::{ImageOrigin, MANIFEST, PinDoc, PinScope, effective as core_effective};
+use pinnace_core::plan::{Goal, Scope, plural};
+use pinnace_core::registry::{Fact, FactQuery, ResolvedImage};
+use pinnace_core::sanitize::clean;
+use pinnace_core::size::size;
+use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
+use pinnace_core::time::Time;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::completion::{on_cursor_line, select_tag, under_cursor};
+use self::editor::Editor;
+use self::text_check::{ParsedText, PinsPreview};
+use self::view::images_length;
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::layout::ScreenArea;
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::{FixSource, PinDocRevision, SelectedImage, Selection};
+use crate::model::timeline::HistoryScope;
+use crate::model::unavailable::Unavailable;
+use crate::msg::{Effect, Msg};
+use crate::prompts::TextDialog;
+use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, resolve_common};
+use crate::widgets::tag_list::CompletionState;
+use crate::{layout, motion};
+
+/// The pause after the last edit before images are looked up and the draft is saved.
+pub(crate) const QUIET: Duration = Duration::from_millis(300);
+
+/// The state of the pins screen.
+#[derive(Clone, Debug)]
+pub struct PinsState {
+    pub cluster: ClusterId,
+    /// The group whose pins are edited.
+    pub group: GroupKey,
+    /// The name of the service for which the screen was opened; the cursor starts at its pin.
+    pub service: Option<String>,
+    /// The edited text; `None` until the pins in force and the draft are known.
+    pub text: Option<EditedPins>,
+    /// The draft saved on disk, once it was looked up.
+    pub draft: SavedDraft,
+    /// The input mode.
+    pub mode: PinsMode,
+    /// The pane that movements scroll; the only one shown if there is no room for both.
+    pub pane: PinsPane,
+    /// The first line shown of the effective images.
+    pub top: usize,
+    /// The completion list under the cursor's line, while it is open.
+    pub complete: Option<CompletionState>,
+}
+
+/// The draft on disk, as far as it is known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SavedDraft {
+    /// A draft that is being looked up.
+    Asked,
+    /// No draft.
+    None,
+    /// The text of the draft, and the time at which it was saved, if known.
+    Text(String, Option<Time>),
+}
+
+/// The input mode of the pins screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PinsMode {
+    /// Text input: keys type into the text.
+    Editing,
+    /// Command input: keys are commands.
+    Reading,
+}
+
+/// A pane of the pins screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PinsPane {
+    /// The text with its findings.
+    Text,
+    /// The effective image of each service.
+    Images,
+}
+
+/// The edited text, with everything derived from it.
+#[derive(Clone, Debug)]
+pub struct EditedPins {
+    /// The text with its cursor and undo history.
+    pub editor: Editor,
+    /// The text before any edit: the document in force, or the template.
+    pub start: String,
+    /// The pins in force now; a change can replace them while the text is open.
+    pub in_force: PinDoc,
+    /// The text of the pins in force; `None` if there are none.
+    pub(crate) in_force_text: Option<String>,
+    /// The save time of the draft with which the text was opened. Outer `None`: opened
+    /// without a draft; inner `None`: the time is unknown.
+    pub from_draft: Option<Option<Time>>,
+    /// The text last saved as a draft; `None` if no draft is saved.
+    pub saved: Option<String>,
+    /// The time of the last edit; `None` once [`QUIET`] has passed since.
+    pub edited: Option<Time>,
+    /// The text, parsed.
+    pub doc: PinDoc,
+    /// The parsed text, with the places of its lines and pins.
+    pub(crate) parsed: ParsedText,
+    /// The findings, in the order of the text.
+    pub placed: Vec<SpannedFinding>,
+    /// What is derived from the parsed text and what was known then; `None` before the first check.
+    pub(crate) judged: Option<PinsPreview>,
+    /// Set if what is known changed since the last check.
+    pub(crate) has_news: bool,
+    /// The number of checks so far.
+    pub(crate) checks: usize,
+}
+
+impl EditedPins {
+    /// Opens the saved draft if it differs from the text before any edit: the document in force, or the template.
+    pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
+        let start = Editor::new(unedited).text();
+        let doc = in_force.map(pins::read).unwrap_or_default();
+        let (saved, at) = match draft {
+            SavedDraft::Text(stored, at) => (Some(pins::restore_draft(stored, &doc)), *at),
+            _ => (None, None),
+        };
+        let (text, from_draft) = match &saved {
+            Some(text) if !Editor::new(text).is(&start) => (text.clone(), Some(at)),
+            _ => (start.clone(), None),
+        };
+        let mut opened = Self {
+            editor: Editor::new(&text),
+            start,
+            in_force: doc,
+            in_force_text: in_force.map(str::to_owned),
+            from_draft,
+            saved,
+            edited: None,
+            doc: PinDoc::default(),
+            parsed: ParsedText::default(),
+            placed: Vec::new(),
+            judged: None,
+            has_news: false,
+            checks: 0,
+        };
+        opened.parse();
+        opened
+    }
+
+    /// Follows a change of the pins in force; returns whether they mean something else now.
+    pub(crate) fn follow(&mut self, in_force: Option<&str>) -> bool {
+        if self.in_force_text.as_deref() == in_force {
+            return false;
+        }
+        let doc = in_force.map(pins::read).unwrap_or_default();
+        self.in_force_text = in_force.map(str::to_owned);
+        self.has_news = true;
+        let is_new = !self.in_force.means_as(&doc);
+        if self.is_edited() {
+            self.editor.replace_around_cursor(&pins::rebase_draft(&self.editor.text(), &self.in_force, &doc));
+        }
+        self.in_force = doc;
+        is_new
+    }
+
+    /// Returns whether the text differs from the document in force or the template.
+    pub(crate) fn is_edited(&self) -> bool {
+        !self.editor.is(&self.start)
+    }
+
+    /// Counts the findings of a severity.
+    pub fn count(&self, severity: Severity) -> usize {
+        self.placed.iter().filter(|placed| placed.finding.severity == severity).count()
+    }
+
+    /// Moves the cursor to the first of these pins that the text has, else to the place where it would be written.
+    pub(crate) fn go_to(&mut self, keys: &[PinScope]) {
+        let found = keys.iter().find_map(|key| self.doc.place.get(key).map(|at| (at.clone(), false)));
+        let header = || keys.iter().find_map(|key| self.doc.headers.get(key).map(|at| (at.clone(), true)));
+        let Some((at, is_header)) = found.or_else(header) else { return };
+        let line = self.line_of(at.start);
+        let start = self.bytes_of(line).start;
+        let next = self.editor.lines().get(line + 1);
+        if is_header {
+            // The template has a commented image below the header: without its `#` it becomes a pin.
+            let below = usize::from(next.is_some_and(|next| next.starts_with("# image")));
+            let end = self.editor.lines().get(line).map_or(0, |line| line.chars().count());
+            self.editor.jump(line + below, if below == 1 { 0 } else { end });
+        } else {
+            // The cursor goes to the end of the tag: a digest after it belongs to the image that is to be replaced.
+            let value = self.parsed.text().get(start..at.end.saturating_sub(1)).unwrap_or_default();
+            let column = value.split('@').next().unwrap_or_default().chars().count();
+            self.editor.jump(line, column);
+        }
+    }
+}
+
+/// The effective image of a service, and the pin that sets it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EffectiveImageRow {
+    /// The member of the group: a db node, or the service itself.
+    pub name: String,
+    /// The host names of the nodes that run the service, separated by commas.
+    pub host: String,
+    /// The image in the service's spec now.
+    pub now: String,
+    /// The image set by a pin or the version manifest; `None` without one: the service keeps its image.
+    pub pinned: Option<String>,
+    /// The origin of the image, in words.
+    pub origin: String,
+    /// The pins that a more specific pin overrides: the origin and image of each.
+    pub shadowed: Vec<(String, String)>,
+    /// True if the edited pin differs from the one in force.
+    pub edited: bool,
+    /// The check result of the image.
+    pub verdict: PinnedImageStatus,
+}
+
+/// The check result of an image, shown as a sign.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PinnedImageStatus {
+    /// An image without a pin, which is not checked.
+    Unpinned,
+    /// A check whose look-up is pending.
+    Asked,
+    /// The image that runs already.
+    Running,
+    /// Another image, without an error.
+    Usable,
+    /// An image with an error.
+    Failed,
+}
+
+/// Returns the effective image of each service of the group.
+pub(crate) fn effective(cluster: &ClusterState, group: &GroupKey, text: &EditedPins) -> Vec<EffectiveImageRow> {
+    let world = &cluster.world;
+    let errors = text.placed.iter().filter(|placed| placed.finding.severity == Severity::Error);
+    let failed: BTreeSet<&str> = errors.flat_map(|placed| &placed.finding.services).map(String::as_str).collect();
+    let one = |service: &pinnace_core::swarm::Service| {
+        let covering = text.doc.covering(group, service);
+        let wished = core_effective(group, &text.doc, &text.in_force, service, world, &cluster.facts);
+        let before = text.in_force.effective(group, service).map(|(_, image)| image);
+        let told = |key: &PinScope| origin(key, group);
+        let bad = failed.contains(service.name.as_str());
+        let image = wished.image.clone().filter(|_| wished.origin != ImageOrigin::Runs);
+        let fact = image.as_deref().and_then(|text| ImageRef::parse(text).ok());
+        let fact = fact.map(|image| cluster.facts.image(&image.text));
+        EffectiveImageRow {
+            name: clean(&member_of(service)),
+            host: clean(&world.hosts(service).join(", ")),
+            now: clean(service.image()),
+            pinned: image.as_deref().map(clean),
+            origin: match &wished.origin {
+                ImageOrigin::Pin(key) => told(key),
+                ImageOrigin::Manifest(key) => format!("{}: manifest {}", told(key), version(&wished)),
+                ImageOrigin::FallBack => format!("no pin: falls back to manifest {}", version(&wished)),
+                ImageOrigin::Runs => "no pin".to_owned(),
+            },
+            shadowed: covering.iter().skip(1).map(|(key, image)| (told(key), clean(image))).collect(),
+            edited: covering.first().map(|(_, image)| *image) != before,
+            verdict: match fact {
+                _ if bad => PinnedImageStatus::Failed,
+                _ if wished.asking => PinnedImageStatus::Asked,
+                None => PinnedImageStatus::Unpinned,
+                Some(Fact::Unknown | Fact::Pending) => PinnedImageStatus::Asked,
+                Some(fact) if image.is_some_and(|image| is_same(&image, service.image(), fact)) => {
+                    PinnedImageStatus::Running
+                }
+                Some(_) => PinnedImageStatus::Usable,
+            },
+        }
+    };
+    world.members(group).map(one).collect()
+}
+
+/// Returns the version of a manifest's image for the column; else the problem, or that it is being asked for.
+fn version(wished: &pinnace_core::pins::EffectiveImage) -> String {
+    let version = wished.version.as_deref().or(wished.problem.as_deref()).unwrap_or("not known yet");
+    clean(version)
+}
+
+/// Returns whether a pin names the running image: by the same text, or by the same digest.
+fn is_same(pinned: &str, now: &str, fact: &Fact<ResolvedImage>) -> bool {
+    let Ok(image) = ImageRef::parse(pinned) else { return false };
+    let digest = image.digest.clone().or_else(|| fact.known().map(|fact| fact.digest.clone()));
+    image.text == now || digest.is_some_and(|digest| image.pinned(&digest) == now)
+}
+
+/// Describes the place of a pin in the document, in a few words.
+pub fn origin(key: &PinScope, group: &GroupKey) -> String {
+    match (key, group.kind) {
+        (PinScope::Group, GroupKind::Database) => "database pin".to_owned(),
+        (PinScope::Group, GroupKind::Stack) => "stack pin".to_owned(),
+        (PinScope::Group, GroupKind::Service | GroupKind::Nodes) | (PinScope::Service(_), _) => {
+            "service pin".to_owned()
+        }
+        (PinScope::Member(name), _) => format!("pin {}", clean(name)),
+    }
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::Plan,
+    Action::Revert,
+    Action::Complete,
+    Action::SelectTag,
+    Action::Undo,
+    Action::Redo,
+    Action::LeaveEditor,
+    Action::Edit,
+    Action::NextPane,
+    Action::PreviousPane,
+    Action::NextTrouble,
+    Action::PreviousTrouble,
+    Action::Copy,
+    Action::Details,
+    Action::Open,
+];
+
+impl PinsState {
+    /// Opens the pins of a group, with the cursor on a service, by its name.
+    pub(crate) fn open(
+        cluster: ClusterId,
+        group: GroupKey,
+        service: Option<String>,
+        effects: &mut Vec<Effect>,
+    ) -> Self {
+        effects.push(Effect::LoadDraft { cluster, group: group.clone() });
+        let (mode, pane) = (PinsMode::Editing, PinsPane::Text);
+        Self { cluster, group, service, text: None, draft: SavedDraft::Asked, mode, pane, top: 0, complete: None }
+    }
+
+    /// Returns the text while keys type into it.
+    fn typed_text(&self) -> Option<&EditedPins> {
+        self.text.as_ref().filter(|_| self.mode == PinsMode::Editing)
+    }
+
+    /// Checks the text if that waits for a pause: an action may need the result.
+    pub(crate) fn check_now(&mut self, model: &Model) {
+        if let Some(text) = &mut self.text {
+            text.check(&self.group, &model.clusters[self.cluster]);
+        }
+    }
+
+    /// Saves what was typed since the last pause.
+    pub(crate) fn save_draft(&mut self, effects: &mut Vec<Effect>) {
+        if self.text.as_ref().is_some_and(|text| text.edited.is_some()) {
+            flush(self, effects);
+        }
+    }
+}
+
+/// The actions that are judged by the selection alone, also while the text is still being read.
+const WITHOUT_TEXT: [Action; 11] = [
+    Action::ToPin,
+    Action::AcceptDrift,
+    Action::Rollback,
+    Action::Redeploy,
+    Action::ScaleUp,
+    Action::ScaleDown,
+    Action::SetReplicas,
+    Action::Candidates,
+    Action::Logs,
+    Action::Inspect,
+    Action::CopyFix,
+];
+
+impl Screen for PinsState {
+    fn context(&self) -> KeyContext {
+        match (self.mode, &self.complete) {
+            (PinsMode::Editing, Some(_)) => KeyContext::Complete,
+            (PinsMode::Editing, None) => KeyContext::Editor,
+            (PinsMode::Reading, _) => KeyContext::Pins,
+        }
+    }
+
+    fn title(&self) -> String {
+        format!("{} › pins", clean(&self.group.name))
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let one = model.clusters.get(self.cluster);
+        let missing = if self.text.is_none() { Unavailable::Reading } else { Unavailable::NoService };
+        let selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
+        let fix = self.text.as_ref().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
+        let selection = Selection { fix: fix.ok_or(Unavailable::Reading), ..selection };
+        let (Some(one), Some(text)) = (one, &self.text) else { return selection };
+        let key = text.pin_at(text.editor.cursor().0);
+        let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
+        let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
+        let opened_for = opened_for.filter(|service| key.is_none() || covers(service));
+        let checked = || one.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?);
+        let service =
+            opened_for.or_else(checked).or_else(|| key.and_then(|_| one.world.members(&self.group).find(covers)));
+        let selection = match service {
+            Some(service) => selection.with_service(Some(one), &service.id, &service.name),
+            None => selection,
+        };
+        let service = service.or_else(|| one.world.members(&self.group).next());
+        let pinned = key.and_then(|key| text.doc.pins.get(key)).filter(|image| *image != MANIFEST).cloned();
+        let wished = || {
+            let service = service?;
+            let wished = core_effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
+            Some(wished.image.unwrap_or_else(|| service.image().to_owned()))
+        };
+        let image = pinned.or_else(wished).map(|image| SelectedImage {
+            text: image,
+            service: service.map(|service| service.id.clone()),
+            pins: PinDocRevision::Edited(&text.doc),
+        });
+        Selection { image, ..selection }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        match action {
+            Action::Pins => return Err(Unavailable::NotHere),
+            _ if WITHOUT_TEXT.contains(&action) => return resolve_common(model, selection, action),
+            _ => {}
+        }
+        let text = self.text.as_ref().ok_or(Unavailable::Reading)?;
+        match action {
+            Action::Revert if !text.is_edited() => Err(Unavailable::NotEdited),
+            Action::Complete | Action::SelectTag if self.mode != PinsMode::Editing => Err(Unavailable::NotHere),
+            Action::Complete if under_cursor(text).is_none() && on_cursor_line(text).is_none() => {
+                Err(Unavailable::NoImage)
+            }
+            Action::SelectTag if on_cursor_line(text).is_none() => Err(Unavailable::NoImage),
+            Action::NextTrouble | Action::PreviousTrouble | Action::Details if text.placed.is_empty() => {
+                Err(Unavailable::NothingWrong)
+            }
+            Action::Back if self.complete.is_some() => Ok(Intent::Local(action)),
+            Action::History => Ok(Intent::history(model.active, HistoryScope::Group(self.group.clone()))),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        if completion::run(model, self, action) {
+            return ActionOutcome::Handled;
+        }
+        let parts = layout::pins(model.size, model.body());
+        let page = usize::from(parts.text.height);
+        let mut typed = false;
+        edit(model, self, |editor| typed = editor.run(action, page));
+        if typed {
+            return ActionOutcome::Handled;
+        }
+        match action {
+            Action::Plan => {
+                self.save_draft(effects);
+                if let Some(text) = &self.text {
+                    let goal = Goal::Pins { group: self.group.clone(), text: text.editor.text(), set: BTreeSet::new() };
+                    return ActionOutcome::Then(Intent::plan(self.cluster, goal));
+                }
+            }
+            Action::Revert => revert(model, self, effects),
+            Action::Complete => {
+                if let Some(text) = self.text.as_mut().filter(|text| under_cursor(text).is_none()) {
+                    select_tag(text);
+                }
+                completion::open(model, self);
+            }
+            Action::SelectTag => {
+                self.complete = None;
+                if let Some(text) = &mut self.text {
+                    select_tag(text);
+                }
+            }
+            Action::LeaveEditor => {
+                self.mode = PinsMode::Reading;
+                flush(self, effects);
+            }
+            Action::Edit => (self.mode, self.pane) = (PinsMode::Editing, PinsPane::Text),
+            Action::NextPane | Action::PreviousPane => {
+                self.pane = if self.pane == PinsPane::Text { PinsPane::Images } else { PinsPane::Text };
+            }
+            Action::NextTrouble | Action::PreviousTrouble => next_trouble(self, action == Action::NextTrouble),
+            Action::Copy => {
+                if let Some(text) = self.text.as_ref().map(|text| text.editor.text()) {
+                    copy(model, &text, effects);
+                }
+            }
+            Action::Details => return ActionOutcome::show(details(self)),
+            _ if self.pane == PinsPane::Images => {
+                let area = if parts.is_both() { parts.images } else { parts.text };
+                let len = images_length(model, self, area);
+                return ActionOutcome::handled(motion::slide(&mut self.top, action, len, below_heading(area)));
+            }
+            _ => {
+                let text = self.text.as_mut();
+                return ActionOutcome::handled(text.is_some_and(|text| text.editor.run(action, page)));
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        match (self.context(), action) {
+            (KeyContext::Complete, Action::Open) => Some("insert".to_owned()),
+            (KeyContext::Editor, Action::LeaveEditor) => Some("leave text (then P: plan)".to_owned()),
+            _ => None,
+        }
+    }
+
+    fn receive(&mut self, _: &mut Model, msg: &mut Msg) {
+        if let Msg::Draft { cluster, group, text, at } = msg
+            && (self.cluster, &self.group) == (*cluster, group)
+            && self.draft == SavedDraft::Asked
+        {
+            self.draft = text.clone().map_or(SavedDraft::None, |text| SavedDraft::Text(text, *at));
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, effects: &mut Vec<Effect>) {
+        if let Some(text) = &mut self.text {
+            text.has_news |= news.knowledge;
+            if text.edited.is_some_and(|at| model.now.since(at) >= QUIET) {
+                flush(self, effects);
+            }
+        }
+        // Below another screen, the text is parsed and checked when it is on top again.
+        if !news.is_on_top {
+            return;
+        }
+        follow(self, &model.clusters[self.cluster]);
+        // The list of images is that of the text as it is.
+        if self.complete.is_some() || self.text.as_ref().is_some_and(|text| !text.can_wait()) {
+            self.check_now(model);
+        }
+        self.complete = self.complete.take().and_then(|list| completion::renewed(model, self, list, news.knowledge));
+    }
+
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+        model.clusters[cluster].world.member_ids(&self.group).to_vec()
+    }
+
+    fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
+        let mut wants = needed(model, self);
+        wants.extend(completion::queries(model, self));
+        wants
+    }
+
+    fn images(&self) -> Vec<String> {
+        self.text.iter().flat_map(|text| text.doc.pins.values()).cloned().collect()
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        let area = layout::pins(model.size, model.body()).text;
+        let line = area.line_at(column, row).filter(|_| self.pane == PinsPane::Text)?;
+        Some(Click::Item {
+            selected: self.text.as_ref()?.editor.cursor().0,
+            clicked: editor_view::line_at(model, self, area, line)?,
+        })
+    }
+}
+
+/// The largest text of pins that can be typed or pasted, in bytes. The journal keeps it twice in one config of the swarm,
+/// which holds at most 1,023,999 bytes (observed on Docker Engine 20.10 and 28.5).
+const LARGEST: usize = 400_000;
+
+/// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
+fn follow(screen: &mut PinsState, cluster: &ClusterState) {
+    let world = &cluster.world;
+    let Some(in_force) = world.knows_journal().then(|| world.history(&screen.group).pins().ok()).flatten() else {
+        return;
+    };
+    let service = screen.service.as_ref().and_then(|name| world.service_named(name));
+    let unedited = || match (in_force, service) {
+        (None, _) => pins::template(world, &screen.group),
+        (Some(text), Some(service)) => pins::with_place_for(text, &screen.group, service),
+        (Some(text), None) => text.to_owned(),
+    };
+    match &mut screen.text {
+        None if screen.draft != SavedDraft::Asked => {
+            let mut text = EditedPins::open(in_force, &unedited(), &screen.draft);
+            text.go_to(&keys_of(cluster, screen));
+            screen.text = Some(text);
+        }
+        Some(text) => {
+            let (is_edited, cursor) = (text.is_edited(), text.editor.cursor());
+            if text.follow(in_force) {
+                let fresh = EditedPins::open(in_force, &unedited(), &SavedDraft::None);
+                if is_edited {
+                    // A draft that is discarded gives way to the pins in force by then.
+                    text.start = fresh.start;
+                } else {
+                    *text = fresh;
+                    text.editor.jump(cursor.0, cursor.1);
+                }
+            }
+        }
+        None => {}
+    }
+}
+
+/// Saves the draft, or deletes it if the text is unchanged; ends the pause, so that images are looked up.
+fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
+    let Some(text) = &mut screen.text else { return };
+    text.edited = None;
+    let (cluster, group) = (screen.cluster, screen.group.clone());
+    if !text.is_edited() {
+        if text.saved.take().is_some() {
+            effects.push(Effect::DropDraft { cluster, group });
+        }
+    } else if !text.saved.as_ref().is_some_and(|saved| text.editor.is(saved)) {
+        let text = pins::store_draft(text.saved.insert(text.editor.text()), text.in_force_text.as_deref());
+        effects.push(Effect::SaveDraft { cluster, group, text });
+    }
+}
+
+/// Changes the text that takes typed input; returns false if none does.
+pub(crate) fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) -> bool {
+    let now = model.now;
+    let Some(text) = screen.text.as_mut().filter(|_| screen.mode == PinsMode::Editing) else { return false };
+    let before = text.editor.edits();
+    change(&mut text.editor);
+    if text.editor.edits() != before {
+        text.edited = Some(now);
+    }
+    true
+}
+
+/// Inserts a typed character, if a text takes input and has room.
+pub(crate) fn type_in(model: &mut Model, screen: &mut PinsState, c: char) {
+    if has_room(model, screen, c.len_utf8()) {
+        edit(model, screen, |editor| editor.insert(c));
+    }
+}
+
+/// Returns whether so many bytes can be added to the text; else says that it is full.
+fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
+    let Some(text) = screen.typed_text() else { return true };
+    if text.editor.size() + more <= LARGEST {
+        return true;
+    }
+    let text = format!("not inserted: pins can have at most {}", size(LARGEST as u64));
+    model.say(Severity::Warning, text, "remove lines that are not needed");
+    false
+}
+
+/// Inserts a pasted text; returns false if no text takes input.
+///
+/// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected: it is no pin
+/// document, and it may contain passwords, which a draft would store on disk.
+pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) -> bool {
+    if screen.typed_text().is_none() {
+        return false;
+    }
+    if !pins::is_json(pasted) {
+        // Half of a document would be another one: all of it is inserted, or nothing.
+        return !has_room(model, screen, pasted.len()) || edit(model, screen, |editor| editor.paste(pasted));
+    }
+    let Some(cluster) = model.clusters.get(screen.cluster) else { return false };
+    match pins::import(pasted, &screen.group, &cluster.world) {
+        Err(error) => model.say(Severity::Warning, format!("not pasted: {error}"), error.hint()),
+        Ok(taken) if taken.text.len() > LARGEST => {
+            model.say(Severity::Warning, format!("not pasted: pins can have at most {}", size(LARGEST as u64)), "");
+        }
+        Ok(taken) => {
+            let count = taken.remarks.len();
+            for remark in &taken.remarks {
+                model.say(Severity::Info, remark.message.clone(), remark.hint.clone());
+            }
+            edit(model, screen, |editor| {
+                editor.replace(&taken.text);
+                editor.jump(0, 0);
+            });
+            let more =
+                if count == 0 { String::new() } else { format!("; press m for {count} {}", plural(count, "finding")) };
+            model.say(Severity::Info, taken.told, format!("press ctrl-z to undo it{more}"));
+        }
+    }
+    true
+}
+
+/// Returns the height of a list with a heading in this area.
+fn below_heading(area: ScreenArea) -> usize {
+    usize::from(area.height.saturating_sub(1))
+}
+
+fn next_trouble(screen: &mut PinsState, forward: bool) {
+    let Some(text) = &mut screen.text else { return };
+    let mut lines: Vec<usize> = text.placed.iter().map(|placed| text.line_of(placed.at.start)).collect();
+    lines.dedup();
+    let here = text.editor.cursor().0;
+    let next = if forward {
+        lines.iter().find(|line| **line > here).or(lines.first())
+    } else {
+        lines.iter().rev().find(|line| **line < here).or(lines.last())
+    };
+    if let Some(line) = next {
+        text.editor.jump(*line, 0);
+    }
+}
+
+/// Builds the text with the findings of the cursor's line, or with all findings if the line has none.
+fn details(screen: &PinsState) -> Option<TextDialog> {
+    let text = screen.text.as_ref()?;
+    let line = text.editor.cursor().0;
+    let all = |here: bool| text.placed.iter().filter(move |placed| !here || text.line_of(placed.at.start) == line);
+    let here = all(true).next().is_some();
+    let lines = all(here).flat_map(|placed| {
+        let finding = &placed.finding;
+        let mut lines = vec![format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)];
+        lines.push(clean(&finding.message));
+        if !finding.hint.is_empty() {
+            lines.push(format!("hint: {}", clean(&finding.hint)));
+        }
+        lines.push(String::new());
+        lines
+    });
+    let lines = lines.collect();
+    let title = if here { format!("line {}", line + 1) } else { "all findings".to_owned() };
+    Some(TextDialog { title, lines, top: 0 })
+}
+
+/// Restores the pins in force, or the template; undo takes this back like an edit.
+fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) {
+    let Some(text) = &mut screen.text else { return };
+    let cursor = text.editor.cursor();
+    text.editor.replace(&text.start.clone());
+    text.editor.jump(cursor.0, cursor.1);
+    text.from_draft = None;
+    flush(screen, effects);
+    model.say(Severity::Info, "draft deleted; the text is the pins in force again", "");
+}
+
+/// Returns the keys by which the opened service can be pinned, the most specific first.
+fn keys_of(cluster: &ClusterState, screen: &PinsState) -> Vec<PinScope> {
+    let service = screen.service.as_ref().and_then(|name| cluster.world.service_named(name));
+    service.map(|service| pins::keys_of(&screen.group, service)).unwrap_or_default()
+}
+
+/// Returns the queries for what must be known to open or check the pins; none during the pause after an edit.
+pub(crate) fn needed(model: &Model, screen: &PinsState) -> BTreeSet<FactQuery> {
+    let Some(cluster) = model.clusters.get(screen.cluster) else { return BTreeSet::new() };
+    if !cluster.world.knows_journal() {
+        return BTreeSet::from([FactQuery::Journal]);
+    }
+    match &screen.text {
+        None => {
+            let unread = cluster.world.history(&screen.group).pins().err();
+            unread.map(|change| FactQuery::Record(change.to_owned())).into_iter().collect()
+        }
+        Some(text) if text.edited.is_none() => {
+            text.judged.as_ref().and_then(|judged| judged.queries.clone()).unwrap_or_default()
+        }
+        Some(_) => BTreeSet::new(),
+    }
+}

@@ -6,15 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use pinnace_core::check::{self, SpannedFinding};
+use pinnace_core::check::SpannedFinding;
 use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::image::ImageRef;
-use pinnace_core::pins::{self, PinScope};
+use pinnace_core::pins::PinScope;
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::{check, pins};
 
-use crate::screens::pins::state::{EditedPins, EffectiveImageRow, effective};
-use crate::state::{ClusterState, Screen, State};
+use crate::model::clusters::ClusterState;
+use crate::screens::pins::{EditedPins, EffectiveImageRow, effective};
 
 /// The number of lines from which on a text is long.
 const LONG: usize = 300;
@@ -46,14 +47,6 @@ pub(crate) struct PinsPreview {
     pub running: Vec<Finding>,
     /// The queries that must be answered to check the text; `None` during the pause after an edit.
     pub queries: Option<BTreeSet<FactQuery>>,
-}
-
-/// Checks the text on the screen if that waits for a pause: an action may need the result.
-pub(crate) fn check_now(state: &mut State) {
-    let Some(Screen::Pins(screen)) = state.screens.last_mut() else { return };
-    if let (Some(text), Some(cluster)) = (&mut screen.text, state.clusters.get(screen.cluster)) {
-        text.check(&screen.group, cluster);
-    }
 }
 
 impl EditedPins {

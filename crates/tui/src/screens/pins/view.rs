@@ -1,30 +1,31 @@
 //! The view of the pins: the text with its findings, and beside it the effective image of each service.
 
+use pinnace_core::change::image_at;
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::plural;
+use pinnace_core::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::ScreenArea;
-use crate::pinned_image_facts as remarks;
-use crate::screens::change::state::image_at;
-use crate::screens::pins::state::{EditedPins, EffectiveImageRow, PinnedImageStatus, PinsMode, PinsPane, PinsState};
-use crate::state::{ClusterState, Screen, State};
-use pinnace_core::finding::Severity;
-use pinnace_core::plan::plural;
-use pinnace_core::sanitize::clean;
-
-use crate::screens::pins::editor_view as editor;
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::screens::pins::{
+    EditedPins, EffectiveImageRow, PinnedImageStatus, PinsMode, PinsPane, PinsState, editor_view, registry_facts,
+};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw};
-use crate::widgets::width::{middle, width, wrapped};
-use crate::widgets::{finding as remark, symbols as signs};
+use crate::widgets::width::middle;
+use crate::widgets::{finding, symbols};
+use crate::wrap::{width, wrapped};
 
 /// Draws the pins screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &PinsState) {
-    let body = ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
-    let parts = layout::pins(state.size, body);
-    let Some(cluster) = state.clusters.get(screen.cluster) else { return };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState) {
+    let body = ScreenArea::from(area);
+    let parts = layout::pins(model.size, body);
+    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
     let Some(text) = &screen.text else {
         let mut pen = LineBuilder::new(theme, usize::from(area.width));
         let what = if cluster.world.knows_journal() { "the pins in force" } else { "the journal" };
@@ -34,23 +35,23 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
             }
             None => pen.gap(1).put(StyleRole::Dim, &format!("reading {what} …")),
         };
-        return draw(frame, crate::view::area(parts.title), 0, &pen.line());
+        return draw(frame, rect(parts.title), 0, &pen.line());
     };
-    draw(frame, crate::view::area(parts.title), 0, &title(state, theme, screen, text, usize::from(area.width)));
-    let side = crate::view::area(parts.images);
+    draw(frame, rect(parts.title), 0, &title(model, theme, screen, text, usize::from(area.width)));
+    let side = rect(parts.images);
     if parts.is_both() {
-        editor::view(frame, crate::view::area(parts.text), state, theme, screen, text);
-        images(frame, side, cluster, state, theme, screen, text);
+        editor_view::view(frame, rect(parts.text), model, theme, screen, text);
+        images(frame, side, cluster, model, theme, screen, text);
     } else if screen.pane == PinsPane::Images {
-        images(frame, crate::view::area(parts.text), cluster, state, theme, screen, text);
+        images(frame, rect(parts.text), cluster, model, theme, screen, text);
     } else {
-        editor::view(frame, crate::view::area(parts.text), state, theme, screen, text);
-        draw(frame, side, 0, &in_short(state, theme, screen, text, usize::from(area.width)));
+        editor_view::view(frame, rect(parts.text), model, theme, screen, text);
+        draw(frame, side, 0, &in_short(model, theme, screen, text, usize::from(area.width)));
     }
 }
 
 /// Builds the title line: the group, the state of the text (draft or in force), and the number of findings.
-fn title(state: &State, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
+fn title(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
     let (errors, warnings) = (text.count(Severity::Error), text.count(Severity::Warning));
     let mut parts: Vec<(StyleRole, String)> = Vec::new();
     if text.is_edited() {
@@ -79,7 +80,7 @@ fn title(state: &State, theme: &Theme, screen: &PinsState, text: &EditedPins, ro
     let free = pen.room().saturating_sub(used + 1);
     pen.gap(1).put(StyleRole::Title, &if width(&whole) <= free { whole } else { middle(&name, free) });
     if let Some(at) = &text.from_draft {
-        let when = at.map(|at| format!(" of {} {}", at.date(state.offset), &at.clock(state.offset)[..5]));
+        let when = at.map(|at| format!(" of {} {}", at.date(model.offset), &at.clock(model.offset)[..5]));
         let told = format!("   opened from the draft{}", when.unwrap_or_default());
         if width(&told) + used < pen.room() {
             pen.put(StyleRole::Dim, &told);
@@ -101,7 +102,7 @@ fn images(
     frame: &mut Frame<'_>,
     area: Rect,
     cluster: &ClusterState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     screen: &PinsState,
     text: &EditedPins,
@@ -110,7 +111,7 @@ fn images(
     // A group can have thousands of services: what is below the page is not laid out, but for one line that shows that there
     // is more.
     let (room, end) = (usize::from(area.width).saturating_sub(2), screen.top.saturating_add(page + 1));
-    let lines = image_lines(cluster, state, theme, screen, text, (room, end));
+    let lines = image_lines(cluster, model, theme, screen, text, (room, end));
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(1).put(StyleRole::TableHeader, HEADING);
     if text.is_unchecked() {
@@ -132,17 +133,16 @@ fn images(
 const HEADING: &str = "EFFECTIVE IMAGES";
 
 /// Returns the number of lines below the heading of the effective images in this area.
-pub(crate) fn images_length(state: &State, area: ScreenArea) -> usize {
-    let Some(Screen::Pins(screen)) = state.screens.last() else { return 0 };
-    let (Some(cluster), Some(text)) = (state.clusters.get(screen.cluster), &screen.text) else { return 0 };
+pub(crate) fn images_length(model: &Model, screen: &PinsState, area: ScreenArea) -> usize {
+    let (Some(cluster), Some(text)) = (model.clusters.get(screen.cluster), &screen.text) else { return 0 };
     let room = usize::from(area.width).saturating_sub(2);
-    image_lines(cluster, state, &state.config.theme, screen, text, (room, usize::MAX)).len()
+    image_lines(cluster, model, &model.config.theme, screen, text, (room, usize::MAX)).len()
 }
 
 /// Builds the lines of the effective images up to the line `end`, and maybe some after it.
 fn image_lines(
     cluster: &ClusterState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     screen: &PinsState,
     text: &EditedPins,
@@ -154,10 +154,10 @@ fn image_lines(
         if lines.len() >= end {
             break;
         }
-        service(one, state, theme, room, &mut lines);
+        service(one, model, theme, room, &mut lines);
     }
     if lines.len() < end {
-        registry(cluster, state, theme, screen, text, (room, end), &mut lines);
+        registry(cluster, model, theme, screen, text, (room, end), &mut lines);
     }
     if lines.len() < end && !judged.running.is_empty() {
         let mut pen = LineBuilder::new(theme, room);
@@ -168,7 +168,7 @@ fn image_lines(
         if lines.len() >= end {
             break;
         }
-        lines.extend(remark::lines(finding, theme, room, ascii(state)));
+        lines.extend(finding::lines(finding, theme, room, ascii(model)));
     }
     lines
 }
@@ -176,7 +176,7 @@ fn image_lines(
 /// Adds the registry's answers about the pinned images, up to the line `end`.
 fn registry(
     cluster: &ClusterState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     screen: &PinsState,
     text: &EditedPins,
@@ -184,7 +184,7 @@ fn registry(
     lines: &mut Vec<Line<'static>>,
 ) {
     let mut heading = true;
-    for (image, told) in remarks::summaries(cluster, screen, text, state.now) {
+    for (image, told) in registry_facts::summaries(cluster, screen, text, model.now) {
         if std::mem::take(&mut heading) {
             let mut pen = LineBuilder::new(theme, room);
             pen.gap(1).put(StyleRole::TableHeader, "REGISTRY");
@@ -214,11 +214,11 @@ fn verdict(one: &EffectiveImageRow, ascii: bool) -> (&'static str, StyleRole) {
     (if ascii { plain } else { sign }, role)
 }
 
-fn service(one: &EffectiveImageRow, state: &State, theme: &Theme, room: usize, lines: &mut Vec<Line<'static>>) {
-    let arrow = signs::arrow(ascii(state));
+fn service(one: &EffectiveImageRow, model: &Model, theme: &Theme, room: usize, lines: &mut Vec<Line<'static>>) {
+    let arrow = symbols::arrow(ascii(model));
     let mut pen = LineBuilder::new(theme, room);
     let host = if one.host.is_empty() { String::new() } else { format!(" · {}", one.host) };
-    let (sign, role) = verdict(one, ascii(state));
+    let (sign, role) = verdict(one, ascii(model));
     pen.gap(1).put(role, sign).gap(1).put(StyleRole::Text, &one.name).put(StyleRole::Dim, &host);
     let origin = width(&one.origin);
     if pen.room() > origin {
@@ -277,7 +277,7 @@ fn role_of(one: &EffectiveImageRow) -> StyleRole {
 }
 
 /// Summarizes the effective images in one line, for a screen without room for both panes.
-fn in_short(state: &State, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
+fn in_short(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, room: usize) -> Line<'static> {
     let all = text.judged.as_ref().map_or(&[][..], |judged| &judged.images);
     let edited: Vec<_> = all.iter().filter(|one| one.edited).collect();
     let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
@@ -292,7 +292,7 @@ fn in_short(state: &State, theme: &Theme, screen: &PinsState, text: &EditedPins,
             pen.put(StyleRole::Dim, text)
         }
         Some(first) => {
-            let (sign, role) = verdict(first, ascii(state));
+            let (sign, role) = verdict(first, ascii(model));
             let name =
                 if first.host.is_empty() { first.name.clone() } else { format!("{} on {}", first.name, first.host) };
             let same = edited.iter().filter(|one| one.pinned == first.pinned).count() - 1;

@@ -3,12 +3,14 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::action::Action;
-use crate::availability::is_blocked;
-use crate::clusters::ClusterId;
-use crate::screens::plan::state::{Freshness, PlanState};
-use crate::update::motion;
+use pinnace_core::admission::Freshness;
 use pinnace_core::plan::Plan;
+
+use crate::action::Action;
+use crate::model::clusters::ClusterId;
+use crate::motion;
+use crate::screens::plan::PlanState;
+use crate::screens::plan::readiness::is_blocked;
 
 /// The plans of the other groups: those before the one under the cursor, and those after it.
 #[derive(Clone, Debug, Default)]

@@ -1,13 +1,680 @@
 //! The plan screen: review, options and apply.
 
-pub(crate) mod details_view;
-pub(crate) mod group_queue;
 mod groups;
-mod headline_view;
-pub(crate) mod node_actions;
-pub(crate) mod protected;
 pub(crate) mod readiness;
-pub(crate) mod scaling;
-pub mod state;
-pub(crate) mod update;
-pub(crate) mod view;
+mod view;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::admission::{Consent, Freshness, Request};
+use pinnace_core::finding::{Code, Guess, Severity};
+use pinnace_core::plan::{
+    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanKind, PlanOptions, RedeployImage, ReplicaTarget,
+    SavedPlan, Scope, Unit, UnitAction, UnitAction as Doing, UnitObject, UpdateOrderOption, at_most, identity, plan,
+    plural,
+};
+use pinnace_core::registry::{Fact, FactQuery};
+use pinnace_core::sanitize::clean;
+use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::GroupKind;
+use pinnace_core::time::Time;
+use pinnace_core::{check, export};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use self::groups::OtherGroups;
+use self::readiness::{check_action, is_blocked};
+use self::view::{item_at, read_warnings};
+use crate::action::{Action, KeyContext};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::model::Model;
+use crate::model::changes::{PauseMode, in_full, target};
+use crate::model::clusters::{ClusterId, ClusterState, forget_image};
+use crate::model::selection::{FixSource, SelectedReplicas, Selection};
+use crate::model::unavailable::Unavailable;
+use crate::msg::Effect;
+use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
+use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, commands, resolve_common};
+
+/// Returns the services with a task on a node that a plan drains.
+fn on_nodes(plan: &Plan) -> Vec<String> {
+    let tasks = plan.units.iter().flat_map(|unit| &unit.tasks);
+    tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+/// A plan under review, with the operator's choices.
+#[derive(Clone, Debug)]
+pub struct PlanState {
+    pub cluster: ClusterId,
+    /// The goal that the plan is made for.
+    pub goal: Goal,
+    /// The plan shown; fixed once nothing is left to learn.
+    pub shown: PlanDraft,
+    /// The time since which it waits for answers; `None` while it waits for none.
+    pub waits: Option<Time>,
+    /// The result of the last staleness check.
+    pub fresh: Freshness,
+    /// The acknowledgement of the plan's warnings.
+    pub warnings: AcknowledgementState,
+    /// The number of warnings that were on the screen, from the first one on.
+    pub(crate) read_warnings: usize,
+    /// The acknowledgement that no registry confirms the images of a rollback.
+    pub unchecked: AcknowledgementState,
+    /// The choice to pause after each unit.
+    pub stepping: PauseMode,
+    /// The operator's options for the plan.
+    pub manner: PlanOptions,
+    /// The operator's reason for the change; may be empty.
+    pub why: String,
+    /// The name that the operator typed for the cluster.
+    pub(crate) named: Option<String>,
+    /// The index of the chosen unit or finding; the findings follow the units.
+    pub at: usize,
+    /// The indices of the units that the operator folded or unfolded, contrary to the default.
+    pub folded: BTreeSet<usize>,
+    /// The queries that the staleness check of a complete plan still needs.
+    pub second: BTreeSet<FactQuery>,
+    /// The plans of the same action for other groups.
+    pub others: OtherGroups,
+}
+
+/// The state of an acknowledgement by the operator.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AcknowledgementState {
+    /// A pending acknowledgement.
+    Missing,
+    /// A given acknowledgement.
+    Given,
+}
+
+impl AcknowledgementState {
+    /// Returns the opposite state, for a key that toggles it.
+    #[must_use]
+    pub fn turned(self) -> Self {
+        match self {
+            Self::Missing => Self::Given,
+            Self::Given => Self::Missing,
+        }
+    }
+}
+
+impl PlanState {
+    /// Makes a plan from what is known now; it may be incomplete.
+    pub fn new(cluster: ClusterId, goal: Goal, one: &ClusterState, now: Time) -> Self {
+        let manner = PlanOptions::default();
+        let shown = plan(&goal, &manner, &one.world, &one.facts, now);
+        let mut state = Self {
+            cluster,
+            goal,
+            shown,
+            waits: Some(now),
+            fresh: Freshness::Incomplete,
+            warnings: AcknowledgementState::Missing,
+            read_warnings: 0,
+            unchecked: AcknowledgementState::Missing,
+            stepping: PauseMode::Off,
+            manner,
+            why: String::new(),
+            named: None,
+            at: 0,
+            folded: BTreeSet::new(),
+            second: BTreeSet::new(),
+            others: OtherGroups::default(),
+        };
+        state.completed();
+        state
+    }
+
+    /// Returns the request to apply the plan.
+    pub(crate) fn request(&self) -> Request<'_> {
+        Request::Apply { draft: &self.shown, freshness: &self.fresh }
+    }
+
+    /// Returns what the operator has agreed to. That includes leaving blocked units out, which the last question names.
+    pub(crate) fn consent(&self) -> Consent {
+        Consent {
+            warnings: self.warnings == AcknowledgementState::Given,
+            unverified: self.unchecked == AcknowledgementState::Given,
+            partial: true,
+            cluster: self.named.clone(),
+            reason: self.why.clone(),
+        }
+    }
+
+    /// Notes since when the plan waits for answers.
+    pub(crate) fn note_wait(&mut self, now: Time) {
+        let is_waiting = matches!(self.fresh, Freshness::Incomplete | Freshness::Checking);
+        self.waits = is_waiting.then(|| self.waits.unwrap_or(now));
+    }
+
+    /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared.
+    pub fn look(&mut self, one: &ClusterState, now: Time) {
+        let draft = plan(&self.goal, &self.manner, &one.world, &one.facts, now);
+        if self.fresh == Freshness::Incomplete {
+            self.shown = draft;
+            return self.completed();
+        }
+        self.second.clone_from(&draft.wants);
+        self.fresh = Freshness::of(&self.shown.plan, &draft, &one.world);
+    }
+
+    /// Plans again with another option or goal. Warnings have to be
+    /// acknowledged again; the operator's other choices stay.
+    pub fn choose(&mut self, one: &ClusterState, now: Time) {
+        let needed_pauses = self.needs_pauses();
+        self.shown = plan(&self.goal, &self.manner, &one.world, &one.facts, now);
+        if self.needs_pauses() && !needed_pauses {
+            self.stepping = PauseMode::On;
+        }
+        (self.warnings, self.read_warnings) = (AcknowledgementState::Missing, 0);
+        self.at = self.at.min(self.len().saturating_sub(1));
+        self.fresh = if self.shown.wants.is_empty() { Freshness::UpToDate } else { Freshness::Incomplete };
+    }
+
+    /// Plans again on the operator's request; keeps the options, the reason and the cursor.
+    pub fn again(&mut self, one: &ClusterState, now: Time) {
+        let (manner, why) = (self.manner.clone(), std::mem::take(&mut self.why));
+        *self = Self { at: self.at, why, ..Self::new(self.cluster, self.goal.clone(), one, now) };
+        if manner != self.manner {
+            self.manner = manner;
+            self.choose(one, now);
+        }
+    }
+
+    /// Fixes a plan that has nothing left to learn, and sets its defaults: the cursor,
+    /// and pauses if the roles of database nodes are unknown.
+    fn completed(&mut self) {
+        if !self.shown.wants.is_empty() {
+            return;
+        }
+        self.fresh = Freshness::UpToDate;
+        self.at = self.shown.plan.units.iter().position(|unit| unit.action != UnitAction::None).unwrap_or(0);
+        if self.needs_pauses() {
+            self.stepping = PauseMode::On;
+        }
+    }
+
+    fn needs_pauses(&self) -> bool {
+        self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
+    }
+
+    /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
+    pub(crate) fn next_guess(&self) -> Option<&str> {
+        let plan = &self.shown.plan;
+        let chosen = self.at.checked_sub(plan.units.len()).and_then(|at| plan.findings.get(at));
+        let mut all = chosen.into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
+        all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
+    }
+
+    /// Returns the queries for what has to be learned, for the plan itself or for its staleness check.
+    pub fn queries(&self) -> &BTreeSet<FactQuery> {
+        if self.fresh == Freshness::Incomplete { &self.shown.wants } else { &self.second }
+    }
+
+    /// Moves the chosen unit by `by` positions; the order is part of the plan's id, so the id changes.
+    pub(crate) fn move_unit(&mut self, by: isize) {
+        let units = &mut self.shown.plan.units;
+        let Some(to) = self.at.checked_add_signed(by).filter(|to| *to < units.len() && self.at < units.len()) else {
+            return;
+        };
+        units.swap(self.at, to);
+        self.manner.order = units.iter().map(|unit| unit.service_id.clone()).collect();
+        self.shown.plan.id = identity(&self.shown.plan);
+        self.at = to;
+        self.folded.clear();
+    }
+
+    /// Returns whether a unit's reasons and effects are shown; `is_short` is set if few units are listed.
+    pub fn is_open(&self, at: usize, is_short: bool) -> bool {
+        let active = self.shown.plan.units.get(at).is_some_and(|unit| unit.action != UnitAction::None);
+        (active && is_short) != self.folded.contains(&at)
+    }
+
+    /// Returns the number of cursor positions: units and findings.
+    pub fn len(&self) -> usize {
+        self.shown.plan.units.len() + self.shown.plan.findings.len()
+    }
+
+    /// Returns whether the plan has neither units nor findings.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Makes the plans for the goals of one action; `None` without any.
+    pub(crate) fn open(model: &mut Model, goals: Vec<(ClusterId, Goal)>) -> Option<Self> {
+        for (cluster, goal) in &goals {
+            forget_old(goal, &mut model.clusters[*cluster], model.now);
+        }
+        let plans =
+            goals.into_iter().map(|(cluster, goal)| Self::new(cluster, goal, &model.clusters[cluster], model.now));
+        Self::of_groups(plans.collect())
+    }
+
+    /// Plans another number of replicas for a service, by its name.
+    pub(crate) fn set_replicas(&mut self, model: &Model, service: String, target: ReplicaTarget) {
+        if let Goal::Scale { replicas, .. } = &mut self.goal {
+            replicas.insert(service, target);
+            self.choose(&model.clusters[self.cluster], model.now);
+        }
+    }
+}
+
+/// The time for which a registry's answer shows a new plan that the registry is up.
+const CONFIRMED: Duration = Duration::from_secs(5);
+
+/// Drops the facts about a goal's images that may be out of date, so that they are looked up again.
+pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
+    let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
+    let mut images: BTreeSet<String> = draft.plan.units.iter().map(|unit| unit.to.image.clone()).collect();
+    // The present image only says whether another one is the same build: what is known of it is good enough.
+    let present = draft.plan.units.iter().map(|unit| &unit.from.image);
+    images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
+    if let Goal::Pins { group, text, .. } = goal {
+        images.extend(check::images(group, &pinnace_core::pins::read(text), &one.world, &one.facts).into_keys());
+    }
+    for image in images {
+        forget_image(one, &image, now);
+        // What a digest names never changes, but its registry may have gone down since, and the nodes have to pull from it.
+        if matches!(one.facts.image(&image), Fact::Known { at, .. } if now.since(*at) >= CONFIRMED) {
+            one.facts.renew(&FactQuery::Image(image));
+        }
+    }
+}
+
+/// Summarizes the effect of a plan in one line.
+pub(crate) fn headline(plan: &Plan) -> String {
+    let active: Vec<&Unit> = plan.active().map(|(_, unit)| unit).collect();
+    let sum = |count: fn(&Unit) -> u64| active.iter().map(|unit| count(unit)).fold(0, u64::saturating_add);
+    let (starts, stays) =
+        (sum(|unit| unit.effect.restarts.saturating_add(unit.effect.starts)), sum(|unit| unit.effect.stays));
+    let ends = sum(|unit| unit.effect.ends);
+    if plan.has_nothing_to_do() {
+        return "nothing to do".to_owned();
+    }
+    if active.is_empty() {
+        let blocked = plan.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
+        return match blocked {
+            0 => "pins only: no service changes".to_owned(),
+            _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
+        };
+    }
+    if plan.kind == PlanKind::Nodes || active.iter().any(|unit| unit.object == UnitObject::Node) {
+        return format!("{}{}", plan.describe_nodes(), leaving(&active));
+    }
+    let count = active.len();
+    let tasks = |count: u64, verb: &str| {
+        let verb = if count == 1 { format!("{verb}s") } else { verb.to_owned() };
+        format!("{count} {} {verb}", plural(usize::try_from(count).unwrap_or(2), "task"))
+    };
+    let stays = if stays == 0 { String::new() } else { format!(", {}", tasks(stays, "stay")) };
+    let most = active.iter().map(|unit| unit.effect.at_most()).max().unwrap_or_default();
+    let effect = match (starts, ends) {
+        (0, 1..) => tasks(ends, "end"),
+        (0, 0) if stays.is_empty() => "no task runs".to_owned(),
+        _ => format!("{most}{starts} {} to start", plural(usize::try_from(starts).unwrap_or(2), "task")),
+    };
+    let ends = if starts > 0 && ends > 0 { format!(", {}", tasks(ends, "end")) } else { String::new() };
+    format!("{count} {} · {effect}{ends}{stays}", plural(count, "service"))
+}
+
+/// Describes how many tasks have to leave the nodes of a drain; empty for any other change of nodes.
+fn leaving(units: &[&Unit]) -> String {
+    if units.iter().all(|unit| unit.tasks.is_empty()) {
+        return String::new();
+    }
+    let sum = |count: fn(&Unit) -> u64| units.iter().map(|unit| count(unit)).sum::<u64>();
+    let (stop, stay) = (sum(|unit| unit.effect.restarts), sum(|unit| unit.effect.stays));
+    let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
+    let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
+    let most = units.iter().map(|unit| at_most(&unit.tasks)).max().unwrap_or_default();
+    format!(" · {most}{stop} {noun} to stop{stay}")
+}
+
+/// Formats the plan as `docker` commands, one line for each active unit.
+pub(crate) fn docker_lines(plan: &Plan) -> String {
+    let lines: Vec<_> = plan.active().map(|(_, unit)| export::docker_command(unit)).collect();
+    lines.join("\n")
+}
+
+/// The actions that only this screen has, without cursor movement.
+pub(crate) const ACTIONS: &[Action] = &[
+    Action::Apply,
+    Action::Copy,
+    Action::Details,
+    Action::Acknowledge,
+    Action::AcceptUnverified,
+    Action::StepMode,
+    Action::Reason,
+    Action::Credentials,
+    Action::StartFirst,
+    Action::StopFirst,
+    Action::Override,
+    Action::Newest,
+    Action::SavePlan,
+    Action::DetailsPane,
+    Action::MoveUnitDown,
+    Action::MoveUnitUp,
+    Action::ToggleFold,
+    Action::NextTrouble,
+    Action::PreviousTrouble,
+];
+
+/// The keys that lead out of a plan that changes nothing.
+const WAYS_OUT: &[Action] = &[Action::Rollback, Action::Candidates, Action::PickImage];
+
+impl Screen for PlanState {
+    fn context(&self) -> KeyContext {
+        KeyContext::Plan
+    }
+
+    fn title(&self) -> String {
+        let (group, all) = (clean(&self.goal.group().name), self.each().count());
+        if self.clusters().len() > 1 {
+            format!("{group} › plan {} of {all}", self.others.before.len() + 1)
+        } else if self.has_others() {
+            format!("{all} groups › plan")
+        } else {
+            format!("{group} › plan")
+        }
+    }
+
+    fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
+        let one = model.clusters.get(self.cluster);
+        let plan = &self.shown.plan;
+        let selection = Selection::new(self.cluster, Unavailable::NothingPlanned).with_group(&plan.group);
+        let fix =
+            if self.fresh == Freshness::Incomplete { Err(Unavailable::Reading) } else { Ok(FixSource::Plan(plan)) };
+        let selection = Selection { fix, ..selection };
+        let named = || {
+            let finding = plan.findings.get(self.at.checked_sub(plan.units.len())?)?;
+            plan.units.iter().find(|unit| finding.services.contains(&unit.service))
+        };
+        match plan.units.get(self.at).or_else(named).or(plan.units.first()) {
+            Some(unit) if unit.object == UnitObject::Node => {
+                Selection { node: Some(unit.service_id.clone()), missing: Unavailable::NoService, ..selection }
+            }
+            Some(unit) => Selection {
+                replicas: match self.goal {
+                    Goal::Scale { .. } => SelectedReplicas::Planned(unit.replicas().map(|(_, to)| to)),
+                    _ => SelectedReplicas::Fixed,
+                },
+                ..selection
+            }
+            .with_scope(Scope::Service(unit.service.clone()))
+            .with_service(one, &unit.service_id, &unit.service)
+            .with_image_after(plan, unit),
+            None => selection,
+        }
+    }
+
+    fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+        check_action(model, self, action)?;
+        match action {
+            Action::Apply => Ok(Intent::Confirm(ActionToConfirm::Apply)),
+            // An unfinished change blocks the plan.
+            Action::History => Ok(commands::open_change(model, self.cluster, self.goal.group())
+                .unwrap_or_else(|| commands::open_history(model, selection))),
+            _ => resolve_common(model, selection, action),
+        }
+    }
+
+    fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
+        let page = usize::from(model.body().height);
+        let (read, _) = read_warnings(model, self, model.body());
+        self.each_mut(|plan| plan.read_warnings = read);
+        match action {
+            Action::Copy => {
+                let is_one = self.clusters().len() == 1;
+                let lines = self.each().map(|plan| {
+                    let name = clean(&model.clusters[plan.cluster].name);
+                    let cluster = if is_one { String::new() } else { format!("# cluster {name}\n") };
+                    cluster + &docker_lines(&plan.shown.plan)
+                });
+                let text = lines.collect::<Vec<_>>().join("\n");
+                copy(model, &text, effects);
+            }
+            Action::Details => return ActionOutcome::show(details(self)),
+            Action::Acknowledge => acknowledge(model, self),
+            // What is decided here is decided for all groups on the screen.
+            Action::AcceptUnverified => {
+                let said = self.unchecked.turned();
+                self.each_mut(|plan| plan.unchecked = said);
+            }
+            Action::StepMode => {
+                let mode = if self.stepping == PauseMode::On { PauseMode::Off } else { PauseMode::On };
+                self.each_mut(|plan| plan.stepping = mode);
+            }
+            Action::Reason => return ActionOutcome::prompt(FooterInputPurpose::Reason),
+            Action::Credentials | Action::StartFirst | Action::StopFirst | Action::Override | Action::Newest => {
+                choose(model, self, action);
+            }
+            Action::SavePlan => save(self, effects),
+            Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
+            Action::MoveUnitDown => self.move_unit(1),
+            Action::MoveUnitUp => self.move_unit(-1),
+            Action::ToggleFold => {
+                if !self.folded.remove(&self.at) {
+                    self.folded.insert(self.at);
+                }
+            }
+            Action::NextTrouble | Action::PreviousTrouble => self.next_finding(action == Action::NextTrouble),
+            _ => {
+                return ActionOutcome::handled(self.scroll(action, page / 3));
+            }
+        }
+        ActionOutcome::Handled
+    }
+
+    fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
+        view::view(frame, area, model, theme, self);
+    }
+
+    fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        let label = match action {
+            Action::Copy => "copy commands",
+            Action::StepMode if self.stepping == PauseMode::On => "no pauses",
+            Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
+            Action::StartFirst if self.manner.replacing == UpdateOrderOption::StartFirst => "own order",
+            Action::StopFirst if self.manner.replacing == UpdateOrderOption::StopFirst => "own order",
+            Action::Override if self.next_guess().is_none() => "withdraw override",
+            Action::Newest if matches!(self.goal, Goal::Redeploy { by: RedeployImage::Tag, .. }) => "same images",
+            _ => return None,
+        };
+        Some(label.to_owned())
+    }
+
+    fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        // Errors block every unit, or there is nothing to do.
+        let is_idle = || self.each().all(|one| is_blocked(&one.shown.plan) || one.is_left_out());
+        match (action, is_possible) {
+            (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
+            // No image helps a plan that sets the number of replicas.
+            (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
+                FooterPlace::Leading(WAYS_OUT)
+            }
+            // No file describes nodes.
+            (Action::CopyFix, false) if self.goal.group().kind == GroupKind::Nodes => FooterPlace::Hidden,
+            _ => FooterPlace::Usual,
+        }
+    }
+
+    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+        if news.knowledge {
+            self.each_mut(|plan| {
+                plan.look(&model.clusters[plan.cluster], model.now);
+                plan.note_wait(model.now);
+            });
+        }
+    }
+
+    fn refresh(&mut self, model: &Model) {
+        self.each_mut(|plan| plan.again(&model.clusters[plan.cluster], model.now));
+    }
+
+    fn shown_clusters(&self, _: &Model) -> Vec<ClusterId> {
+        self.clusters().into_iter().collect()
+    }
+
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+        if self.goal.group().kind == GroupKind::Nodes {
+            return on_nodes(&self.shown.plan);
+        }
+        let plans = self.each().filter(|plan| plan.cluster == cluster);
+        plans.flat_map(|plan| model.clusters[cluster].world.member_ids(plan.goal.group())).cloned().collect()
+    }
+
+    fn wanted_facts(&self, _: &Model, cluster: ClusterId) -> BTreeSet<FactQuery> {
+        self.each().filter(|plan| plan.cluster == cluster).flat_map(Self::queries).cloned().collect()
+    }
+
+    fn images(&self) -> Vec<String> {
+        self.shown.plan.units.iter().map(|unit| unit.to.image.clone()).collect()
+    }
+
+    fn line(&self, what: FooterInputPurpose) -> Option<&str> {
+        what.is_reason().then_some(&self.why)
+    }
+
+    fn take_line(&mut self, _: &mut Model, _: FooterInputPurpose, text: &str) {
+        self.each_mut(|plan| text.clone_into(&mut plan.why));
+    }
+
+    fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
+        item_at(model, self, model.body(), (column, row)).map(Click::item)
+    }
+}
+
+/// Acknowledges the warnings of all groups, or takes that back. Those that were not on the screen yet are shown first.
+fn acknowledge(model: &mut Model, plan: &mut PlanState) {
+    let body = model.body();
+    let is_given = plan.warnings == AcknowledgementState::Given;
+    let next = read_warnings(model, plan, body).1.filter(|_| !is_given);
+    let Some(steps) = next else {
+        let said = plan.warnings.turned();
+        return plan.each_mut(|plan| plan.warnings = said);
+    };
+    let motion = if steps < 0 { Action::Up } else { Action::Down };
+    for _ in 0..steps.unsigned_abs() {
+        plan.scroll(motion, 1);
+    }
+    model.say(Severity::Info, "these warnings were not on the screen yet", "read them, then acknowledge");
+}
+
+/// Toggles an option of the plan, and plans again.
+fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
+    let now = model.now;
+    let sends = plan.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
+    let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
+    let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
+    let replacing = if plan.manner.replacing == order { UpdateOrderOption::AsItIs } else { order };
+    let guess = plan.next_guess().map(str::to_owned);
+    let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
+    plan.each_mut(|plan| {
+        let one = &mut model.clusters[plan.cluster];
+        match (action, &mut plan.goal) {
+            (Action::Credentials, _) => plan.manner.sending = sending,
+            (Action::StartFirst | Action::StopFirst, _) => plan.manner.replacing = replacing,
+            (Action::Override, _) if guess.is_none() => plan.manner.allow.clear(),
+            (Action::Override, _) => plan.manner.allow.extend(guess.clone()),
+            (_, Goal::Redeploy { by, .. }) => {
+                *by = if is_same { RedeployImage::Tag } else { RedeployImage::Same };
+                forget_old(&plan.goal, one, now);
+            }
+            _ => {}
+        }
+        plan.choose(one, now);
+    });
+}
+
+/// Saves the plan to a file, to be applied later from the command line.
+fn save(screen: &PlanState, effects: &mut Vec<Effect>) {
+    let (goal, manner, plan) = (screen.goal.clone(), screen.manner.clone(), screen.shown.plan.clone());
+    let name = format!("{}-{}", plan.group.name, plan.id);
+    effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, manner, plan).write() });
+}
+
+/// Builds the text with all details of the chosen unit or finding.
+fn details(screen: &PlanState) -> Option<TextDialog> {
+    let plan = &screen.shown.plan;
+    let (title, lines) = match plan.units.get(screen.at) {
+        Some(unit) => {
+            let (from, to) = in_full(unit);
+            let mut lines = vec![
+                format!("action   {}", plan.action_label(unit)),
+                format!("from     {from}"),
+                format!("to       {to}"),
+                format!("member   {}", clean(&unit.member)),
+                format!("host     {}", clean(&unit.node)),
+            ];
+            lines.extend(unit.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
+            lines.extend(unit.edits.iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
+            (clean(&unit.service), lines)
+        }
+        None => match plan.findings.get(screen.at.saturating_sub(plan.units.len())) {
+            Some(finding) => {
+                let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
+                (format!("{} {}", finding.severity, clean(&finding.code)), lines)
+            }
+            None => return None,
+        },
+    };
+    Some(TextDialog { title, lines, top: 0 })
+}
+
+/// Returns the question before the plan is applied: if units are left out, or if the cluster is protected and nothing else was
+/// asked.
+pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: bool) -> Option<Confirmation> {
+    let mut lines = left_out(screen);
+    let clusters = screen.clusters().into_iter().map(|cluster| &model.clusters[cluster]);
+    let protected = clusters.filter(|one| is_first_question && one.guard == WriteProtection::Protected);
+    lines.extend(protected.map(|one| format!("Cluster {} is protected: confirm the change.", clean(&one.name))));
+    if lines.is_empty() {
+        return None;
+    }
+    let count = screen.each().map(|plan| plan.shown.plan.active().count()).sum();
+    let what = if screen.has_others() {
+        format!("{} groups, one after another", screen.each().filter(|plan| !plan.is_left_out()).count())
+    } else {
+        target(&screen.shown.plan)
+    };
+    let title = format!("Apply {count} {}: {what}?", plural(count, "unit"));
+    lines.push(String::new());
+    lines.push("press enter to apply, esc to cancel".to_owned());
+    Some(Confirmation { what: ActionToConfirm::Apply, title, lines })
+}
+
+/// Lists the services that applying leaves out, in a line of text.
+fn left_out(screen: &PlanState) -> Vec<String> {
+    let units = screen.each().flat_map(|plan| &plan.shown.plan.units);
+    let blocked: Vec<_> = units.filter(|unit| unit.action == Doing::Blocked).collect();
+    if blocked.is_empty() {
+        return Vec::new();
+    }
+    let names = blocked.iter().map(|unit| clean(&unit.service)).collect::<Vec<_>>().join(", ");
+    let count = blocked.len();
+    vec![format!("Left out, because an error blocks {}: {names}", if count == 1 { "it" } else { "them" })]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_headline_counts_what_the_units_count() {
+        let headline = |effect: serde_json::Value| {
+            let image = serde_json::json!({"image": "", "digest": null});
+            let unit = serde_json::json!({"service": "a", "service_id": "a", "member": "a", "node": "", "action": "new",
+                "from": image, "to": image, "reasons": [], "rest": "", "effect": effect});
+            let plan = serde_json::json!({"v": 1, "id": "", "created": "", "group": "stack/s", "parent": 0, "kind": "pin",
+                "units": [unit], "findings": []});
+            headline(&serde_json::from_value(plan).unwrap())
+        };
+        let impact =
+            |restarts: u64, may_keep: bool| serde_json::json!({"restarts": restarts, "stays": 0, "may_keep": may_keep});
+        assert_eq!(headline(impact(3, true)), "1 service · up to 3 tasks to start");
+        assert_eq!(headline(impact(3, false)), "1 service · 3 tasks to start");
+        assert_eq!(headline(impact(0, false)), "1 service · no task runs");
+    }
+}

@@ -1,32 +1,35 @@
-//! Whether the plan on the screen can be applied now.
+//! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
-use pinnace_core::admission::{Admitted, Need, admit};
+use pinnace_core::admission::{Admitted, Freshness, Need, admit};
+use pinnace_core::plan::{Goal, Plan, PlanKind, UnitAction as Doing, needs_stop_first};
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 
-use crate::screens::plan::state::PlanState;
-use crate::state::State;
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::unavailable::Unavailable;
+use crate::screens::plan::PlanState;
 
 /// Returns the reason why the plan on the screen cannot be applied now; `None` if it can. Of several groups, those without
 /// anything to do are left out.
-pub fn obstacle(state: &State, screen: &PlanState) -> Option<String> {
+pub fn obstacle(model: &Model, screen: &PlanState) -> Option<String> {
     if !screen.has_others() {
-        return obstacle_of(state, screen);
+        return obstacle_of(model, screen);
     }
     let mut applied = screen.each().filter(|plan| !plan.is_left_out()).peekable();
     if applied.peek().is_none() {
         return Some("nothing to do in any group".to_owned());
     }
     applied.find_map(|plan| {
-        let group = state.name_of(plan.cluster, plan.goal.group());
-        Some(format!("{group}: {}", obstacle_of(state, plan)?))
+        let group = model.name_of(plan.cluster, plan.goal.group());
+        Some(format!("{group}: {}", obstacle_of(model, plan)?))
     })
 }
 
 /// Returns the reason why the plan of one group cannot be applied now.
-fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
-    let cluster = state.clusters.get(screen.cluster)?;
-    let needs = screen.request().needs(state.guard(screen.cluster), &screen.consent());
+fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
+    let cluster = model.clusters.get(screen.cluster)?;
+    let needs = screen.request().needs(model.guard(screen.cluster), &screen.consent());
     let need = needs.into_iter().find(|need| !need.is_question());
     let of_cluster = match need {
         Some(Need::Locked(_) | Need::ReadOnly) => None,
@@ -35,15 +38,88 @@ fn obstacle_of(state: &State, screen: &PlanState) -> Option<String> {
             Some(format!("cluster {} does not answer", cluster.title()))
         }
         Some(Need::Incomplete | Need::Checking | Need::Stale(_)) => None,
-        _ => cluster.world.degradation().and_then(|limit| limit.obstacle(state.offset)),
+        _ => cluster.world.degradation().and_then(|limit| limit.obstacle(model.offset)),
     };
     of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))
 }
 
 /// Admits the plan of one group; the error is the reason why it cannot be applied now.
-pub(super) fn admitted(state: &State, screen: &PlanState) -> Result<Admitted, String> {
-    if let Some(why) = obstacle_of(state, screen) {
+pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, String> {
+    if let Some(why) = obstacle_of(model, screen) {
         return Err(why);
     }
-    admit(screen.request(), state.guard(screen.cluster), &screen.consent()).map_err(|needs| needs[0].to_string())
+    admit(screen.request(), model.guard(screen.cluster), &screen.consent()).map_err(|needs| needs[0].to_string())
+}
+
+/// Checks whether an action is possible on the plan screen.
+pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
+    let plan = &screen.shown.plan;
+    match action {
+        Action::Apply => obstacle(model, screen).map_or(Ok(()), |why| Err(Unavailable::Obstacle(why))),
+        Action::Acknowledge if screen.each().all(|one| is_blocked(&one.shown.plan)) => {
+            Err(Unavailable::Obstacle("errors block every unit".to_owned()))
+        }
+        Action::Acknowledge if screen.each().all(|one| one.shown.plan.warnings() == 0) => Err(Unavailable::NoWarnings),
+        Action::AcceptUnverified if screen.each().all(|one| one.shown.plan.unchecked().next().is_none()) => {
+            Err(Unavailable::AllVerified)
+        }
+        Action::NextTrouble | Action::PreviousTrouble
+            if screen.each().all(|one| one.shown.plan.findings.is_empty()) =>
+        {
+            Err(Unavailable::NothingWrong)
+        }
+        Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
+        Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
+        Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
+        Action::StopFirst if !screen.each().any(|one| offers_stop_first(model, one)) => {
+            Err(Unavailable::Obstacle("no service of this plan is start-first with tasks that could clash".to_owned()))
+        }
+        Action::Override if screen.each().flat_map(|one| &one.shown.plan.findings).all(|one| one.guess.is_none()) => {
+            Err(Unavailable::Obstacle("no error of this plan rests on a guess".to_owned()))
+        }
+        Action::StopFirst | Action::Override if screen.each().any(|one| !one.queries().is_empty()) => {
+            Err(Unavailable::Stale)
+        }
+        // They are about the update of an image.
+        Action::Credentials | Action::StartFirst if plan.active().all(|(_, unit)| !unit.edits_image()) => {
+            Err(Unavailable::NothingPlanned)
+        }
+        Action::Credentials | Action::StartFirst if screen.each().any(|one| !one.queries().is_empty()) => {
+            Err(Unavailable::Stale)
+        }
+        Action::StepMode | Action::Copy | Action::Credentials | Action::StartFirst | Action::Reason
+            if plan.active().next().is_none() =>
+        {
+            Err(Unavailable::NothingPlanned)
+        }
+        Action::MoveUnitDown | Action::MoveUnitUp if plan.kind == PlanKind::Nodes => {
+            Err(Unavailable::Obstacle("the order of a plan for nodes is fixed".to_owned()))
+        }
+        Action::MoveUnitUp if screen.at == 0 && plan.units.len() > 1 => {
+            Err(Unavailable::Obstacle("it is the first unit already".to_owned()))
+        }
+        Action::MoveUnitDown if screen.at + 1 == plan.units.len() && screen.at > 0 => {
+            Err(Unavailable::Obstacle("it is the last unit already".to_owned()))
+        }
+        Action::MoveUnitDown | Action::MoveUnitUp if screen.at >= plan.units.len() => {
+            Err(Unavailable::Obstacle("the cursor is on a finding, which has no place in the order".to_owned()))
+        }
+        Action::MoveUnitDown | Action::MoveUnitUp => {
+            let moves = plan.units.iter().filter(|unit| unit.action != Doing::None).count();
+            if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) }
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns whether a plan replaces tasks of a service that needs the order stop-first.
+fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
+    let Some(one) = model.clusters.get(screen.cluster) else { return false };
+    let units = screen.shown.plan.units.iter().filter(|unit| unit.action != Doing::None && unit.edits_image());
+    units.filter_map(|unit| one.world.services.get(&unit.service_id)).any(needs_stop_first)
+}
+
+/// Returns whether errors block every unit of a plan, so that there is nothing to acknowledge or to apply.
+pub(crate) fn is_blocked(plan: &Plan) -> bool {
+    plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == Doing::Blocked)
 }

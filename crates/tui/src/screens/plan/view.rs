@@ -8,30 +8,35 @@
 //!         restarts 1 task …
 //! ```
 
+mod headline;
+
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use pinnace_core::change::{image_at, unit_name};
+use pinnace_core::finding::{Finding, Severity};
+use pinnace_core::history::describe;
+use pinnace_core::pins;
+use pinnace_core::pins::PinScope;
+use pinnace_core::plan::{Plan, Unit, UnitAction, UnitObject};
+use pinnace_core::sanitize::clean;
+use pinnace_core::settings::WriteProtection;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::availability::is_blocked;
 use crate::config::{StyleRole, Theme};
-use crate::layout::ScreenArea;
-use crate::screens::change::state::{has_short_edit, image_at, unit_name};
-use crate::screens::plan::details_view;
-use crate::screens::plan::state::PlanState;
-use crate::state::{State, WriteProtection};
-use pinnace_core::finding::{Finding, Severity};
-use pinnace_core::history::describe;
-use pinnace_core::pins::{self, PinScope};
-use pinnace_core::plan::{Plan, Unit, UnitAction, UnitObject};
-use pinnace_core::sanitize::clean;
-
-use crate::widgets::finding as remark;
+use crate::layout::{ScreenArea, rect};
+use crate::model::Model;
+use crate::model::changes::has_short_edit;
+use crate::screens::plan::PlanState;
+use crate::screens::plan::readiness::is_blocked;
+use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, select, window};
-use crate::widgets::symbols as signs;
-use crate::widgets::width::{middle, width, wrapped};
+use crate::widgets::unit_details::{self, UnitView, add_present_tasks, add_unit};
+use crate::widgets::width::middle;
+use crate::widgets::{finding, symbols};
+use crate::wrap::{width, wrapped};
 
 /// The indentation of a unit's details, in cells.
 const INDENT: usize = 16;
@@ -43,19 +48,19 @@ const FATE: usize = 17;
 const FEW: usize = 6;
 
 /// Draws a plan, or the plans of several groups below one another.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &PlanState) {
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
-    let page = PlanView { state, theme, screen, room, names: 0, actions: 0, beside: false, is_short: false };
+    let page = PlanView { model: model, theme, screen, room, names: 0, actions: 0, beside: false, is_short: false };
     for (row, line) in page.heading().iter().enumerate() {
         draw(frame, area, row, line);
     }
-    let (list, details) = parts(area, state, screen);
-    details_view::view(frame, details, theme, |page| details_view::add_selected(page, state, screen));
-    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, details.width > 0, (state, theme), screen);
+    let (list, details) = parts(area, model, screen);
+    unit_details::view(frame, details, theme, |page| add_selected(page, model, screen));
+    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, details.width > 0, (model, theme), screen);
     for (row, line) in lines.iter().skip(top).take(page).enumerate() {
         draw(frame, list, row, line);
     }
-    if let Some(text) = out_of_sight(state, (top, page), lines.len()) {
+    if let Some(text) = out_of_sight(model, (top, page), lines.len()) {
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(2).put(StyleRole::Key, &text);
         draw(frame, list, page, &pen.line());
@@ -66,9 +71,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
 }
 
 /// Returns the place of the cursor among the units and findings of all groups, and the one at this cell.
-pub(crate) fn item_at(state: &State, screen: &PlanState, body: ScreenArea, cell: (u16, u16)) -> Option<(usize, usize)> {
-    let (area, details) = parts(crate::view::area(body), state, screen);
-    let list = PlanList::new(area, details.width > 0, (state, &state.config.theme), screen);
+pub(crate) fn item_at(model: &Model, screen: &PlanState, body: ScreenArea, cell: (u16, u16)) -> Option<(usize, usize)> {
+    let (area, details) = parts(rect(body), model, screen);
+    let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let line = list.top + usize::from(cell.1.checked_sub(area.y).filter(|row| *row < area.height)?);
     let is_beside = !(area.x..area.x + area.width).contains(&cell.0);
     let wanted = list.items.iter().position(|item| item.contains(&line)).filter(|_| !is_beside)?;
@@ -77,9 +82,9 @@ pub(crate) fn item_at(state: &State, screen: &PlanState, body: ScreenArea, cell:
 
 /// Returns how many warnings, from the first one on, were on the screen by now; and if not all of them, how far the next ones are
 /// from the cursor.
-pub(crate) fn read_warnings(state: &State, screen: &PlanState, body: ScreenArea) -> (usize, Option<isize>) {
-    let (area, details) = parts(crate::view::area(body), state, screen);
-    let list = PlanList::new(area, details.width > 0, (state, &state.config.theme), screen);
+pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: ScreenArea) -> (usize, Option<isize>) {
+    let (area, details) = parts(rect(body), model, screen);
+    let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let is_warning = screen.each().flat_map(|plan| {
         let plan = &plan.shown.plan;
         let findings = plan.findings.iter().map(|finding| finding.severity == Severity::Warning);
@@ -116,13 +121,14 @@ struct PlanList {
 }
 
 impl PlanList {
-    fn new(area: Rect, beside: bool, (state, theme): (&State, &Theme), screen: &PlanState) -> Self {
+    fn new(area: Rect, beside: bool, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
         let units = || screen.each().flat_map(|plan| &plan.shown.plan.units);
         let room = usize::from(area.width).saturating_sub(1);
         let names = units().map(|unit| width(&unit_name(unit))).max().unwrap_or(0);
         let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
         let actions = if units().any(|unit| unit.undoes_rollback) { 15 } else { 10 };
-        let page = PlanView { state, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
+        let page =
+            PlanView { model: model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
         let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
         for plan in screen.each() {
             let page = PlanView { screen: plan, ..page };
@@ -150,15 +156,15 @@ impl PlanList {
 }
 
 /// Returns the areas of the list below the heading, and of the details beside it.
-fn parts(area: Rect, state: &State, screen: &PlanState) -> (Rect, Rect) {
+fn parts(area: Rect, model: &Model, screen: &PlanState) -> (Rect, Rect) {
     let below = Rect { y: area.y + 3.min(area.height), height: area.height.saturating_sub(3), ..area };
-    details_view::parts(below, state, screen.goal.group())
+    unit_details::parts(below, model, screen.goal.group())
 }
 
 /// What the lines of a plan are drawn from.
 #[derive(Clone, Copy)]
 pub(super) struct PlanView<'a> {
-    pub(super) state: &'a State,
+    pub(super) model: &'a Model,
     theme: &'a Theme,
     pub(super) screen: &'a PlanState,
     pub(super) room: usize,
@@ -185,7 +191,7 @@ impl<'a> PlanView<'a> {
             for (finding, item) in plan.findings.iter().zip(&mut items[plan.units.len()..]) {
                 let from = lines.len();
                 if is_wanted(finding) {
-                    lines.extend(remark::lines(finding, self.theme, self.room, ascii(self.state)));
+                    lines.extend(finding::lines(finding, self.theme, self.room, ascii(self.model)));
                     *item = from..lines.len();
                 }
             }
@@ -232,7 +238,7 @@ impl<'a> PlanView<'a> {
         if is_image && unit.from.image == unit.to.image {
             pen.put(StyleRole::Text, &middle(&to, pen.room()));
         } else {
-            let arrow = format!(" {} ", signs::arrow(ascii(self.state)));
+            let arrow = format!(" {} ", symbols::arrow(ascii(self.model)));
             // The details beside the list have both in full: the new one is worth more than halves of two.
             let is_long = |from: &str, to: &str| width(from) + width(&arrow) + width(to) > pen.room();
             let without = |text: &str| text.split('@').next().unwrap_or_default().to_owned();
@@ -286,7 +292,7 @@ impl<'a> PlanView<'a> {
         // That a new image never ran is expected; for an image without its registry, the finding says it already.
         let is_news = unit.lands.iter().any(|land| land.ran) || unit.action == UnitAction::Rollback;
         if is_news && unit.unchecked.is_none() && !unit.lands.is_empty() {
-            self.text(StyleRole::Dim, &describe(&unit.lands, self.state.now), lines);
+            self.text(StyleRole::Dim, &describe(&unit.lands, self.model.now), lines);
         }
         if !rest.is_empty() {
             self.text(StyleRole::Dim, &clean(&rest.join(" · ")), lines);
@@ -328,7 +334,7 @@ impl<'a> PlanView<'a> {
         let changes = self.screen.each().flat_map(|one| {
             let mut changes = pin_changes(&one.shown.plan);
             if let Some(title) = changes.first_mut().filter(|_| !is_one) {
-                *title = format!("in {}: {title}", clean(self.state.clusters[one.cluster].title()));
+                *title = format!("in {}: {title}", clean(self.model.clusters[one.cluster].title()));
             }
             changes
         });
@@ -336,7 +342,7 @@ impl<'a> PlanView<'a> {
         if !self.screen.why.is_empty() {
             notes.push(format!("reason: {}", clean(&self.screen.why)));
         }
-        let clusters = self.screen.clusters().into_iter().map(|cluster| &self.state.clusters[cluster]);
+        let clusters = self.screen.clusters().into_iter().map(|cluster| &self.model.clusters[cluster]);
         let protected = clusters.filter(|one| one.guard == WriteProtection::Protected);
         notes.extend(
             protected.map(|one| format!("cluster {} is protected: applying asks for confirmation", clean(&one.name))),
@@ -346,7 +352,7 @@ impl<'a> PlanView<'a> {
         }
         for note in notes {
             let mut pen = self.pen();
-            pen.gap(4).put(StyleRole::Dim, &note.replace('→', signs::arrow(ascii(self.state))));
+            pen.gap(4).put(StyleRole::Dim, &note.replace('→', symbols::arrow(ascii(self.model))));
             lines.push(pen.line());
         }
     }
@@ -377,4 +383,29 @@ fn pin_changes(plan: &Plan) -> Vec<String> {
 /// Returns whether a finding blocks or questions the whole plan.
 fn is_about_all(finding: &Finding) -> bool {
     finding.leads() || (finding.severity == Severity::Error && finding.services.is_empty())
+}
+
+/// Adds the unit or finding of a plan that is under the cursor.
+pub(crate) fn add_selected(page: &mut DetailLines<'_>, model: &Model, screen: &PlanState) {
+    let plan = &screen.shown.plan;
+    match (plan.units.get(screen.at), plan.findings.get(screen.at.saturating_sub(plan.units.len()))) {
+        (Some(unit), _) => {
+            add_unit(page, model, plan, unit, UnitView::Planned);
+            add_present_tasks(page, model, screen.cluster, unit);
+        }
+        (None, Some(finding)) => add_finding(page, finding),
+        (None, None) => {}
+    }
+}
+
+fn add_finding(page: &mut DetailLines<'_>, finding: &Finding) {
+    page.title(&clean(&finding.code), &finding.severity.to_string());
+    for (label, text) in [("about", &finding.subject), ("finding", &finding.message), ("hint", &finding.hint)] {
+        if !text.is_empty() {
+            page.fact(label, &[(StyleRole::Text, clean(text))]);
+        }
+    }
+    for (at, service) in finding.services.iter().enumerate() {
+        page.fact(if at == 0 { "services" } else { "" }, &[(StyleRole::Text, clean(service))]);
+    }
 }

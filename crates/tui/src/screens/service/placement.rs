@@ -1,21 +1,15 @@
 //! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
 
-use std::sync::Arc;
-
 use pinnace_core::placement_diagnosis::{
-    ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy,
-    RemedyAction, diagnose, waits_for_placement,
+    ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
 };
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
-use pinnace_core::world::World;
 
 use crate::action::{Action, KeyContext};
-use crate::screens::plan::node_actions;
-use crate::screens::service::state::{ServiceState, ServiceTab};
-use crate::screens::service::tasks;
-use crate::screens::service::update::page;
-use crate::state::{Screen, State};
+use crate::model::Model;
+use crate::screens::service::{ServiceState, ServiceTab, page};
+use crate::screens::{Screen as _, commands};
 use crate::wrap::{MARGIN, wrapped};
 
 /// The least number of nodes that are listed, however much there is to say below them.
@@ -50,47 +44,25 @@ impl PlacementLine {
     }
 }
 
-/// Returns whether a service waits for a place to run.
-pub(crate) fn is_pending(world: &World, service: &str) -> bool {
-    waits_for_placement(world, service)
-}
-
-/// Returns the tab on which a service opens: that with the reason, if a task waits for a node.
-pub(crate) fn first_tab(world: &World, service: &str) -> ServiceTab {
-    if is_pending(world, service) { ServiceTab::Placement } else { ServiceTab::Tasks }
-}
-
-/// Sorts the tasks, and diagnoses the placement again if the tab shows it, after news.
-pub(crate) fn after_message(state: &mut State, knowledge: bool) {
-    let Some(Screen::Service(screen)) = state.screens.last_mut() else { return };
-    if let Some(one) = state.clusters.get(screen.cluster) {
-        screen.order.get_or_insert_with(|| tasks::order(&one.world, &screen.service));
-    }
-    if screen.tab != ServiceTab::Placement || (screen.placement.is_some() && !knowledge) {
-        return;
-    }
-    let world = state.clusters.get(screen.cluster).map(|one| &one.world);
-    let service = world.and_then(|world| world.services.get(&screen.service));
-    screen.placement = world.zip(service).map(|(world, service)| Arc::new(diagnose(world, service)));
-}
-
 /// Returns the key of a remedy's plan, if pinnace has one.
-fn plan_key(state: &State, remedy: &PlacementRemedy) -> Option<String> {
+fn plan_key(model: &Model, screen: &ServiceState, remedy: &PlacementRemedy) -> Option<String> {
     let action = match &remedy.action {
         RemedyAction::Rollback => Action::Rollback,
         RemedyAction::PinImage => Action::Pins,
-        RemedyAction::ActivateNode(id) if node_actions::selected(state).is_ok_and(|(_, node)| node.id == *id) => {
+        RemedyAction::ActivateNode(id)
+            if commands::selected_node(model, &screen.selection(model)).is_ok_and(|node| node.id == *id) =>
+        {
             Action::NodeActions
         }
         RemedyAction::ActivateNode(_) | RemedyAction::Other => return None,
     };
-    state.config.keymap.keys_for(KeyContext::Service, action).map(ToString::to_string)
+    model.config.keymap.keys_for(KeyContext::Service, action).map(ToString::to_string)
 }
 
 /// Lists the lines of the tab.
-pub(crate) fn lines(state: &State, screen: &ServiceState) -> Vec<PlacementLine> {
+pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> {
     let Some(found) = &screen.placement else { return Vec::new() };
-    let room = usize::from(state.size.width).saturating_sub(MARGIN + 4);
+    let room = usize::from(model.size.width).saturating_sub(MARGIN + 4);
     let mut below = Vec::new();
     for note in &found.notes {
         below.extend(wrapped(&clean(note), room).into_iter().map(PlacementLine::Note));
@@ -99,7 +71,7 @@ pub(crate) fn lines(state: &State, screen: &ServiceState) -> Vec<PlacementLine> 
         below.push(PlacementLine::RemedyTitle);
     }
     for (at, remedy) in found.remedies.iter().enumerate() {
-        let mut key = plan_key(state, remedy);
+        let mut key = plan_key(model, screen, remedy);
         let has_key = key.is_some();
         for text in wrapped(&clean(&remedy.text), room) {
             below.push(PlacementLine::Remedy(at, key.take(), text));
@@ -109,7 +81,7 @@ pub(crate) fn lines(state: &State, screen: &ServiceState) -> Vec<PlacementLine> 
         }
     }
     let all = found.nodes.len();
-    let most = page(state).saturating_sub(below.len() + 2).max(LEAST_NODES);
+    let most = page(model, screen).saturating_sub(below.len() + 2).max(LEAST_NODES);
     let shown = if screen.all_nodes || all <= most + 1 { all } else { most };
     let mut lines: Vec<_> = (0..shown).map(PlacementLine::Node).collect();
     lines.extend((shown < all).then_some(PlacementLine::OtherNodes(all - shown)));
@@ -145,9 +117,9 @@ pub(crate) fn others(found: &PlacementDiagnosis, count: usize) -> String {
 }
 
 /// Returns the command under the cursor, or the first one if the cursor is on no remedy.
-pub(crate) fn command(state: &State, screen: &ServiceState) -> Option<String> {
-    let found = screen.placement.as_ref()?;
-    let lines = lines(state, screen);
+pub(crate) fn command(model: &Model, screen: &ServiceState) -> Option<String> {
+    let found = screen.placement.as_ref().filter(|_| screen.tab == ServiceTab::Placement)?;
+    let lines = lines(model, screen);
     if let Some(remedy) = lines.get(screen.scroll.at).and_then(|line| line.remedy(found)) {
         return (!remedy.command.is_empty()).then(|| clean(&remedy.command));
     }
@@ -157,16 +129,10 @@ pub(crate) fn command(state: &State, screen: &ServiceState) -> Option<String> {
     })
 }
 
-/// Returns whether the copy key takes a command that would let a task start.
-pub(crate) fn copies_command(state: &State) -> bool {
-    let Some(Screen::Service(screen)) = state.screens.last() else { return false };
-    screen.tab == ServiceTab::Placement && command(state, screen).is_some()
-}
-
 /// Describes the node or the remedy under the cursor in full, else the whole diagnosis.
-pub(crate) fn details(state: &State, screen: &ServiceState) -> Vec<String> {
+pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     let Some(found) = &screen.placement else { return vec!["nothing is known of its placement yet".to_owned()] };
-    let line = lines(state, screen).into_iter().nth(screen.scroll.at);
+    let line = lines(model, screen).into_iter().nth(screen.scroll.at);
     if let Some(remedy) = line.as_ref().and_then(|line| line.remedy(found)) {
         return vec![clean(&remedy.text), String::new(), clean(&remedy.command)];
     }

@@ -11,24 +11,26 @@
 //!      docker node update --availability active wrk-3
 //! ```
 
-use ratatui::text::Line;
-
-use crate::config::{StyleRole, Theme};
-use crate::screens::service::placement::{PlacementLine, lines, others, verdict};
-use crate::screens::service::state::ServiceState;
-use crate::state::State;
 use pinnace_core::placement_diagnosis::{
     ConditionState, NodeConditionCheck, NodeSuitability, NodeVerdict, PlacementDiagnosis,
 };
 use pinnace_core::sanitize::clean;
+use ratatui::text::Line;
 
+use crate::config::{StyleRole, Theme};
+use crate::model::Model;
+use crate::screens::service::ServiceState;
+use crate::screens::service::placement::{PlacementLine, lines, others, verdict};
 use crate::widgets::line_builder::{LineBuilder, ascii};
-use crate::widgets::width::{middle, width};
+use crate::widgets::width::middle;
+use crate::wrap::width;
 
 /// The cells before a node's name: a blank, the symbol of its verdict, a blank.
 const LEAD: usize = 3;
+
 /// The widest column of a condition.
 const WIDEST: usize = 28;
+
 /// The cells at the end of a row for the number of conditions that have no column.
 const MORE: usize = 4;
 
@@ -72,7 +74,7 @@ fn cell_width(check: &NodeConditionCheck) -> usize {
 /// Builds the line of headings, and the other lines.
 pub(crate) fn view(
     screen: &ServiceState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     room: usize,
 ) -> (Line<'static>, Vec<Line<'static>>) {
@@ -94,7 +96,7 @@ pub(crate) fn view(
     let line = |line: &PlacementLine| {
         let mut pen = LineBuilder::new(theme, room);
         match line {
-            PlacementLine::Node(at) => return node(&found.nodes[*at], &columns, state, theme, room),
+            PlacementLine::Node(at) => return node(&found.nodes[*at], &columns, model, theme, room),
             PlacementLine::OtherNodes(count) => pen.gap(LEAD).put(StyleRole::Dim, &others(found, *count)),
             PlacementLine::Blank => &mut pen,
             PlacementLine::Note(text) => pen.gap(LEAD).put(StyleRole::Waiting, text),
@@ -107,11 +109,11 @@ pub(crate) fn view(
         };
         pen.line()
     };
-    (heading.line(), lines(state, screen).iter().map(line).collect())
+    (heading.line(), lines(model, screen).iter().map(line).collect())
 }
 
-fn node(node: &NodeSuitability, columns: &GridColumns, state: &State, theme: &Theme, room: usize) -> Line<'static> {
-    let ascii = ascii(state);
+fn node(node: &NodeSuitability, columns: &GridColumns, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+    let ascii = ascii(model);
     let (sign, plain, role) = match node.verdict {
         NodeVerdict::Fits | NodeVerdict::HasTask => ("●", "+", StyleRole::Ok),
         NodeVerdict::Unknown => ("?", "?", StyleRole::Unknown),

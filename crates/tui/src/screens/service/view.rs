@@ -11,42 +11,35 @@
 //!  [TASKS]  settings   changes   placement
 //! ```
 
+use pinnace_core::swarm::{Task, TaskState};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::screens::fleet::rows::short_error;
-use crate::screens::history::state as history;
-use crate::screens::history::state::HistoryScope;
-use crate::screens::history::view as history_view;
-use crate::screens::service::placement_view;
-use crate::screens::service::state::{ServiceState, ServiceTab};
-use crate::screens::service::summary;
-use crate::screens::service::tasks;
-use crate::screens::service::tasks::ServiceSettingLine;
-use crate::state::{ClusterState, State};
-use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{Task, TaskState};
-
-use crate::screens::fleet::row_view::ago;
+use crate::layout::{ScreenArea, rect};
+use crate::model::clusters::ClusterState;
+use crate::model::service_settings::{self, ServiceSettingLine};
+use crate::model::timeline::{self, HistoryScope};
+use crate::model::{Model, ago, tasks};
+use crate::screens::service::{ServiceState, ServiceTab, lines_of, placement_view, summary_rows};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
-use crate::widgets::fleet_detail_panel::task_image;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
-use crate::widgets::symbols as signs;
 use crate::widgets::table::{Column, TableColumns};
+use crate::widgets::tasks::{put_error, task_image};
 use crate::widgets::width::middle;
+use crate::widgets::{service_facts, symbols, timeline_table};
 
 /// Draws the service screen.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, screen: &ServiceState) {
-    let body = layout::ScreenArea { x: area.x, y: area.y, width: area.width, height: area.height };
-    let parts = layout::titled(body, summary::rows(state, screen));
-    let Some(cluster) = state.clusters.get(screen.cluster) else { return };
+pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ServiceState) {
+    let body = ScreenArea::from(area);
+    let parts = layout::titled(body, summary_rows(model, screen));
+    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
     let room = usize::from(area.width).saturating_sub(1);
-    let rows = crate::view::area(parts.summary);
+    let rows = rect(parts.summary);
     if let Some(service) = cluster.world.services.get(&screen.service) {
-        let facts = summary::facts(cluster, service, &screen.group, state);
+        let facts = service_facts::facts(cluster, service, &screen.group, model);
         for (at, line) in facts.iter().flat_map(|fact| fact_lines(fact, theme, room)).enumerate() {
             draw(frame, rows, at, &line);
         }
@@ -55,7 +48,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
         pen.gap(1).put(StyleRole::Failing, "This service is gone. Its changes list what it ran.");
         draw(frame, rows, 0, &pen.line());
     }
-    let list = crate::view::area(parts.list);
+    let list = rect(parts.list);
     tabs(frame, list, screen, theme);
     let page = usize::from(list.height.saturating_sub(2));
     let inner = Rect { y: list.y + 2, height: list.height.saturating_sub(2), ..list };
@@ -64,10 +57,10 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme, scr
         (heading, (top, lines.into_iter().skip(top).take(page).collect()))
     };
     let (heading, (top, lines)) = match screen.tab {
-        ServiceTab::Tasks => task_lines(cluster, screen, state, theme, (room, page)),
+        ServiceTab::Tasks => task_lines(cluster, screen, model, theme, (room, page)),
         ServiceTab::Settings => paged((Line::default(), setting_lines(cluster, screen, theme, room))),
-        ServiceTab::Changes => paged(change_lines(cluster, screen, state, theme, room)),
-        ServiceTab::Placement => paged(placement_view::view(screen, state, theme, room)),
+        ServiceTab::Changes => paged(change_lines(cluster, screen, model, theme, room)),
+        ServiceTab::Placement => paged(placement_view::view(screen, model, theme, room)),
     };
     draw(frame, list, 1, &heading);
     for (row, line) in lines.iter().enumerate() {
@@ -99,7 +92,7 @@ fn tabs(frame: &mut Frame<'_>, area: Rect, screen: &ServiceState, theme: &Theme)
 
 /// Builds the lines of a fact.
 fn fact_lines(fact: &SummaryLine, theme: &Theme, room: usize) -> Vec<Line<'static>> {
-    let lines = summary::lines_of(fact, room).into_iter().enumerate();
+    let lines = lines_of(fact, room).into_iter().enumerate();
     let line = |(at, parts): (usize, StyledText)| {
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1).column(StyleRole::Dim, if at == 0 { fact.label } else { "" }, 10);
@@ -114,11 +107,11 @@ fn fact_lines(fact: &SummaryLine, theme: &Theme, room: usize) -> Vec<Line<'stati
 fn task_lines(
     cluster: &ClusterState,
     screen: &ServiceState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     (room, page): (usize, usize),
 ) -> (Line<'static>, TabPage) {
-    let table = tasks_table(cluster, state, room);
+    let table = tasks_table(cluster, model, room);
     let (all, order) = (cluster.world.tasks(&screen.service), screen.task_order(&cluster.world));
     let task = |at: usize| all.get(*order.get(at)?);
     let place = |at: usize| task(at).map(|task| tasks::place(&cluster.world, task));
@@ -154,14 +147,14 @@ impl TaskRow<'_> {
     }
 }
 
-fn tasks_table<'a>(cluster: &'a ClusterState, state: &'a State, room: usize) -> TableColumns<'a, TaskRow<'a>> {
+fn tasks_table<'a>(cluster: &'a ClusterState, model: &'a Model, room: usize) -> TableColumns<'a, TaskRow<'a>> {
     let image = if room < 100 { 22 } else { 38 };
     let slot = Column::right("SLOT", 4, |row: &TaskRow<'_>| {
         let slot = row.task.slot.filter(|_| row.first).map(|slot| slot.to_string());
         (StyleRole::Dim, slot.unwrap_or_default())
     });
     let standing = Column::left("STATE", 12, |pen, row: &TaskRow<'_>, _| {
-        let (sign, word, role) = signs::task_state(&cluster.world, row.task, ascii(state));
+        let (sign, word, role) = symbols::task_state(&cluster.world, row.task, ascii(model));
         pen.put(role, sign).gap(1).column(role, word, 10);
     });
     let node = Column::left("NODE", 15, |pen, row: &TaskRow<'_>, cells| {
@@ -171,29 +164,17 @@ fn tasks_table<'a>(cluster: &'a ClusterState, state: &'a State, room: usize) -> 
         pen.column(row.role(), &task_image(row.task, cells.saturating_sub(1)), cells);
     });
     let since = Column::right("SINCE", 6, |row: &TaskRow<'_>| {
-        (StyleRole::Dim, row.task.since.map(|at| ago(state, at)).unwrap_or_default())
+        (StyleRole::Dim, row.task.since.map(|at| ago(model, at)).unwrap_or_default())
     });
     let error = Column::rest("ERROR", |pen, row: &TaskRow<'_>| {
-        put_error(pen, row.task, signs::task(row.task, ascii(state)).1);
+        put_error(pen, row.task, symbols::task(row.task, ascii(model)).1);
     });
     TableColumns::new(room, vec![slot.after(1), standing.after(2), node, image, since.after(1), error.after(2)])
 }
 
-/// Appends the error of a task in this style, or else the engine's message.
-pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole) {
-    if task.error.is_empty() {
-        pen.put(StyleRole::Dim, &clean(&task.end_note()));
-    } else {
-        // The engine writes `task: non-zero exit (1)`.
-        let exit = task.exit_code.filter(|_| task.error.starts_with("task: non-zero exit"));
-        let text = exit.map_or_else(|| short_error(&task.error, &task.image), |code| format!("exit {code}"));
-        pen.put(role, &text);
-    }
-}
-
 fn setting_lines(cluster: &ClusterState, screen: &ServiceState, theme: &Theme, room: usize) -> Vec<Line<'static>> {
     let Some(service) = cluster.world.services.get(&screen.service) else { return Vec::new() };
-    let settings = tasks::settings(&cluster.world, service);
+    let settings = service_settings::settings(&cluster.world, service);
     let line = |setting: &ServiceSettingLine| {
         let mut pen = LineBuilder::new(theme, room);
         match setting {
@@ -212,16 +193,16 @@ fn setting_lines(cluster: &ClusterState, screen: &ServiceState, theme: &Theme, r
 fn change_lines(
     cluster: &ClusterState,
     screen: &ServiceState,
-    state: &State,
+    model: &Model,
     theme: &Theme,
     room: usize,
 ) -> (Line<'static>, Vec<Line<'static>>) {
     let span = HistoryScope::Service(screen.group.clone(), screen.name.clone());
-    let entries = history::entries(&cluster.world, &span);
-    let table = history_view::table(state, room, None);
+    let entries = timeline::entries(&cluster.world, &span);
+    let table = timeline_table::table(model, room, None);
     let mut lines: Vec<_> = entries.iter().map(|entry| table.line(entry, theme)).collect();
     if lines.is_empty() {
-        lines.push(nothing(history_view::why_empty(&cluster.world, &span).1, theme, room));
+        lines.push(nothing(timeline_table::why_empty(&cluster.world, &span).1, theme, room));
     }
     (table.heading(theme), lines)
 }

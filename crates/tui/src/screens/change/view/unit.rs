@@ -2,27 +2,28 @@
 
 use std::time::Duration;
 
-use ratatui::text::Line;
-
-use super::{ChangeView, span};
-use crate::config::StyleRole;
-use crate::screens::change::failed_task::FailedTaskLog;
-use crate::screens::change::state::{has_short_edit, image_at, unit_name};
-use crate::screens::plan::details_view::{self, UnitView};
-use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::line_builder::ascii;
-use crate::widgets::symbols as signs;
-use crate::widgets::width::{middle, right, width, wrapped};
-use pinnace_core::change::{Question, TaskLine, UnitProgress, UnitStep};
+use pinnace_core::change::{Question, TaskLine, UnitProgress, UnitStep, image_at, unit_name};
 use pinnace_core::journal::{Direction, UnitState};
 use pinnace_core::logs::LogOrigin;
 use pinnace_core::plan::{Plan, Unit, UnitAction as Doing, UnitObject};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::time::age;
+use ratatui::text::Line;
+
+use crate::config::StyleRole;
+use crate::model::changes::{FailedTaskLog, has_short_edit};
+use crate::screens::change::view::{ChangeView, span};
+use crate::widgets::detail_lines::DetailLines;
+use crate::widgets::line_builder::ascii;
+use crate::widgets::symbols;
+use crate::widgets::unit_details::{self, UnitView};
+use crate::widgets::width::{middle, right};
+use crate::wrap::{width, wrapped};
 
 /// The word for a unit that no client watches.
 const IN_DOUBT: &str = "unknown";
+
 /// The word for a unit whose change was closed before the update ended.
 const UNFOLLOWED: &str = "not followed to its end";
 
@@ -30,7 +31,7 @@ impl ChangeView<'_> {
     /// Adds the lines of a unit: its images and state, its steps, its notes, and its tasks while it has the focus.
     pub(crate) fn unit(&self, at: usize, unit: &UnitProgress, focus: bool, lines: &mut Vec<Line<'static>>) {
         let planned = self.seen.plan.and_then(|plan| plan.units.get(at));
-        let (sign, role) = signs::unit(unit.state, ascii(self.state));
+        let (sign, role) = symbols::unit(unit.state, ascii(self.model));
         let mut pen = self.pen();
         let does = self.does(at);
         let is_over = self.seen.has_ended() && matches!(unit.state, UnitState::Updating | UnitState::RollingBack);
@@ -84,11 +85,11 @@ impl ChangeView<'_> {
 
     /// Adds the details beside the list: what a unit changes, and the tasks of its service.
     pub(super) fn details(&self, lines: &mut DetailLines<'_>, plan: &Plan, (at, planned): (usize, &Unit)) {
-        details_view::add_unit(lines, self.state, plan, planned, UnitView::Applied);
+        unit_details::add_unit(lines, self.model, plan, planned, UnitView::Applied);
         // The tasks of a unit in work are listed below it. Those of the cluster were read earlier, and could contradict them.
         let units = &self.seen.progress.units;
         if !units.get(at).is_some_and(|unit| unit.ended.is_none() && !unit.tasks.is_empty()) {
-            details_view::add_present_tasks(lines, self.state, self.screen.cluster, planned);
+            unit_details::add_present_tasks(lines, self.model, self.screen.cluster, planned);
         }
     }
 
@@ -109,10 +110,10 @@ impl ChangeView<'_> {
             Some(Ok(entries)) => entries,
         };
         self.below(StyleRole::Dim, &format!("{name} {failed_first}; its last lines:"), lines);
-        let most = if self.state.size.height < 30 { 4 } else { 10 };
+        let most = if self.model.size.height < 30 { 4 } else { 10 };
         for entry in entries.iter().skip(entries.len().saturating_sub(most)) {
             let mut pen = self.pen();
-            let clock = entry.at.map(|at| at.clock(self.state.offset)).unwrap_or_default();
+            let clock = entry.at.map(|at| at.clock(self.model.offset)).unwrap_or_default();
             pen.gap(7).column(StyleRole::Dim, &clock, 9);
             let mark = if entry.origin == LogOrigin::Out { "  " } else { "! " };
             pen.put(StyleRole::Waiting, mark).put(StyleRole::Text, entry.text.as_str());
@@ -122,7 +123,7 @@ impl ChangeView<'_> {
 
     /// Describes what the engine reports now about the service of a unit; `None` for a node.
     pub(super) fn present(&self, planned: &Unit) -> Option<String> {
-        let world = &self.state.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters.get(self.screen.cluster)?.world;
         let service = world.services.get(&planned.service_id)?;
         let update = service.update.as_ref().map(|update| match clean(&update.message) {
             text if text.is_empty() => format!("update {}", update.state),
@@ -142,7 +143,7 @@ impl ChangeView<'_> {
 
     /// Formats `from → to` in the unit's current direction; if that is too long, only `→ to`.
     fn way(&self, planned: &Unit, unit: &UnitProgress, room: usize) -> String {
-        let arrow = signs::arrow(ascii(self.state));
+        let arrow = symbols::arrow(ascii(self.model));
         let value = planned.value_edit();
         let is_image = value.is_none();
         let (from, to) = value.unwrap_or_else(|| (image_at(&planned.from.image), image_at(&planned.to.image)));
@@ -187,7 +188,7 @@ impl ChangeView<'_> {
                     } else {
                         (self.sign("◐", ">"), StyleRole::Updating)
                     };
-                    let since = span(over.unwrap_or_else(|| self.state.now.since(*from)));
+                    let since = span(over.unwrap_or_else(|| self.model.now.since(*from)));
                     pen.put(role, sign).put(role, &format!(" {} {since}", phase.label()))
                 }
             };
@@ -222,7 +223,7 @@ impl ChangeView<'_> {
 
     /// Returns what is known of a task whose node is down: the engine keeps the last state that the node reported.
     fn with_node_down(&self, task: &TaskLine) -> Option<TaskLine> {
-        let world = &self.state.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters.get(self.screen.cluster)?.world;
         let is_down = world.nodes.values().any(|node| node.state == NodeState::Down && node.hostname == task.node);
         let lost = |task: &TaskLine| TaskLine {
             state: "not known".into(),
@@ -247,7 +248,7 @@ impl ChangeView<'_> {
             pen.column(StyleRole::Text, &middle(&service, 24), 25);
         }
         pen.column(text, &clean(&task.state), 11).column(text, &middle(&clean(&task.node), 16), 17);
-        let span = task.since.map(|at| age(self.state.now.since(at)));
+        let span = task.since.map(|at| age(self.model.now.since(at)));
         let since = span.map(|span| if task.is_over() { format!("{span} ago") } else { format!("for {span}") });
         let since = since.unwrap_or_default();
         pen.put(StyleRole::Dim, &right(&since, 8)).gap(2).put(StyleRole::Failing, &clean(&task.error));

@@ -1,90 +1,99 @@
 //! The details of the selected row, in a pane beside the list: a service, a group, or a node.
 
-mod cluster;
-mod group;
-mod node;
-mod service;
-pub(crate) mod view;
+pub(crate) mod strip;
 
-use crate::config::StyleRole;
-use crate::screens::fleet::cluster_lists::rebuild;
-use crate::screens::fleet::row_view::ago;
-use crate::screens::fleet::rows::FleetRow;
-use crate::screens::fleet::state::FocusedPane;
-use crate::screens::fleet::update::parts;
-use crate::state::State;
-use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::line_builder::ascii;
-use crate::widgets::symbols as signs;
-use crate::widgets::width::{end, width};
+use pinnace_core::change::image_at;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::timeline;
+use pinnace_core::image::{ImageRef, digest_of};
 use pinnace_core::journal::operator_name;
-use pinnace_core::plan::Scope;
-use pinnace_core::swarm::GroupKey;
+use pinnace_core::pins;
+use pinnace_core::pins::{MANIFEST, PinScope};
+use pinnace_core::plan::{Scope, plural};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, HealthState, NodeState, Service};
+use pinnace_core::world::ConnectionState;
+use ratatui::Frame;
+use ratatui::layout::Rect;
 
-pub(crate) use node::follow_cursor;
-pub(crate) use service::add_tasks;
+use crate::action::{Action, KeyContext};
+use crate::config::{StyleRole, Theme};
+use crate::model::banner::problem;
+use crate::model::nodes::{self, WatchedNode};
+use crate::model::service_settings::{self, ServiceSettingLine};
+use crate::model::{Model, ago};
+use crate::screens::fleet::cluster_lists::rebuild;
+use crate::screens::fleet::rows::FleetRow;
+use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
+use crate::widgets::detail_lines::{DetailLines, GAP, LABEL};
+use crate::widgets::line_builder::{ascii, draw};
+use crate::widgets::tasks::{add_error, add_task, add_tasks};
+use crate::widgets::width::end;
+use crate::widgets::{node_summary, service_facts, symbols};
+use crate::wrap::width;
 
 /// The time after the start within which the first lists arrive.
 const FIRST_LISTS: std::time::Duration = std::time::Duration::from_secs(5);
 
-/// The cells between the list and the details.
-pub(crate) const GAP: u16 = 2;
-
 /// Moves the details to their next place: right of the list, below it, or off the screen.
-pub(crate) fn turn(state: &mut State) {
-    match state.details.next(state.size) {
+pub(crate) fn turn(model: &mut Model, fleet: &mut FleetState) {
+    match model.details.next(model.size) {
         Some(next) => {
-            state.details = next;
-            rebuild(state);
+            model.details = next;
+            rebuild(model, fleet);
         }
-        None => state.say(Severity::Info, "no room for details here", "they need 110 columns, or 30 rows"),
+        None => model.say(Severity::Info, "no room for details here", "they need 110 columns, or 30 rows"),
     }
 }
 
 /// Returns whether the details stand beside the list.
-pub(crate) fn are_beside(state: &State) -> bool {
-    parts(state).details.width > 0
+pub(crate) fn are_beside(model: &Model, fleet: &FleetState) -> bool {
+    parts(model, fleet).details.width > 0
 }
 
 /// Adds the details of what the cursor is on.
-fn add_selected(page: &mut DetailLines<'_>, state: &State, rows: usize) {
-    match state.fleet.pane {
-        FocusedPane::Services => of_row(page, state, rows),
-        FocusedPane::Nodes => node::add(page, state),
+fn add_selected(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, rows: usize) {
+    match fleet.pane {
+        FocusedPane::Services => of_row(page, model, fleet, rows),
+        FocusedPane::Nodes => add_node(page, model, fleet),
         FocusedPane::Clusters => {}
     }
 }
 
-fn of_row(page: &mut DetailLines<'_>, state: &State, rows: usize) {
-    let Some(row) = state.row() else { return };
+fn of_row(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, rows: usize) {
+    let Some(row) = fleet.row() else { return };
     let Some(group) = row.group() else {
         return match row {
-            FleetRow::Cluster(_) => cluster::add(page, state),
+            FleetRow::Cluster(_) => add_cluster(page, model),
             _ => page.text(0, &[(StyleRole::Dim, "Groups without problems.".to_owned())], 2),
         };
     };
-    let Some(row) = row.service() else { return group::add(page, state, group, rows) };
+    let Some(row) = row.service() else { return add_group(page, model, fleet, group, rows) };
     if let Some(id) = &row.service {
-        return service::add(page, state, (id, group), rows);
+        return add_service(page, model, fleet, (id, group), rows);
     }
     page.title(&row.name, "removed");
     page.text(0, &[(StyleRole::Failing, "The swarm no longer has this service.".to_owned())], 2);
-    add_changes(page, state, (group, &Scope::Service(row.name.clone())), rows / 3);
+    add_changes(page, model, fleet, (group, &Scope::Service(row.name.clone())), rows / 3);
 }
 
 /// Adds the last changes of a part of a group, by whomever.
-fn add_changes(page: &mut DetailLines<'_>, state: &State, (group, scope): (&GroupKey, &Scope), most: usize) {
-    let world = state.world();
+fn add_changes(
+    page: &mut DetailLines<'_>,
+    model: &Model,
+    fleet: &FleetState,
+    (group, scope): (&GroupKey, &Scope),
+    most: usize,
+) {
+    let world = model.world();
     page.section("LAST CHANGES", "");
     let entries = timeline(world, Some((group, scope)));
     let note = match (world.journal_fault(), world.knows_journal()) {
         (Some(_), _) => "not known: the journal cannot be read",
         (None, false) => "reading the journal …",
-        (None, true) if entries.is_empty() && !is_read(state) => "reading its history …",
+        (None, true) if entries.is_empty() && !is_read(model, fleet) => "reading its history …",
         // What others deployed is worked out from the first lists.
-        (None, true) if entries.is_empty() && state.now.since(state.opened) < FIRST_LISTS => "reading the changes …",
+        (None, true) if entries.is_empty() && model.now.since(model.opened) < FIRST_LISTS => "reading the changes …",
         (None, true) if !world.knows_events() => "reading what this machine saw earlier …",
         (None, true) if entries.is_empty() => "none known",
         _ => "",
@@ -93,8 +102,8 @@ fn add_changes(page: &mut DetailLines<'_>, state: &State, (group, scope): (&Grou
         page.text(0, &[(StyleRole::Dim, note.to_owned())], 2);
     }
     for entry in entries.iter().take(most) {
-        let (sign, role) = signs::timeline(entry, ascii(state));
-        let age = entry.at().map(|at| ago(state, at)).unwrap_or_default();
+        let (sign, role) = symbols::timeline(entry, ascii(model));
+        let age = entry.at().map(|at| ago(model, at)).unwrap_or_default();
         let mut pen = page.pen();
         pen.put(role, sign).gap(1).put(role, &end(entry.outcome(), page.room.saturating_sub(width(&age) + 4)));
         let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
@@ -104,13 +113,205 @@ fn add_changes(page: &mut DetailLines<'_>, state: &State, (group, scope): (&Grou
         }
         pen.until(page.room.saturating_sub(width(&age))).put(StyleRole::Dim, &age);
         page.push(pen);
-        let text = entry.describe().replace('→', signs::arrow(ascii(state)));
+        let text = entry.describe().replace('→', symbols::arrow(ascii(model)));
         page.text(2, &[(StyleRole::Text, text)], 2);
     }
 }
 
 /// Returns whether the task history of the selected service was read, which shows deploys by other clients.
-fn is_read(state: &State) -> bool {
-    let id = state.row().and_then(FleetRow::service).and_then(|row| row.service.as_ref());
-    id.is_none_or(|id| state.world().knows_history(id))
+fn is_read(model: &Model, fleet: &FleetState) -> bool {
+    let id = fleet.row().and_then(FleetRow::service).and_then(|row| row.service.as_ref());
+    id.is_none_or(|id| model.world().knows_history(id))
+}
+
+/// Draws the pane.
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+    if area.width <= GAP {
+        return;
+    }
+    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
+    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
+    let rows = usize::from(inner.height);
+    add_selected(&mut page, model, fleet, rows);
+    let hidden = page.lines.len().saturating_sub(rows);
+    let shown = if hidden > 0 { rows.saturating_sub(1) } else { rows };
+    for (at, line) in page.lines.iter().take(shown).enumerate() {
+        draw(frame, inner, at, line);
+    }
+    if hidden > 0 {
+        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
+        let key = key.map(|key| format!("; {key} opens it")).unwrap_or_default();
+        let mut pen = page.pen();
+        pen.put(StyleRole::Dim, &format!("… {} more {}{key}", hidden + 1, plural(hidden + 1, "line")));
+        draw(frame, inner, shown, &pen.line());
+    }
+}
+
+/// Adds the details of the active cluster.
+pub(crate) fn add_cluster(page: &mut DetailLines<'_>, model: &Model) {
+    let one = model.cluster();
+    page.title(&clean(one.title()), "cluster");
+    page.text(0, &[(StyleRole::Dim, clean(&one.endpoint))], 2);
+    let nodes = &one.world.nodes;
+    if !nodes.is_empty() {
+        let ready = nodes.values().filter(|node| node.state == NodeState::Ready).count();
+        let when = if matches!(one.world.link, ConnectionState::Lost { .. }) { " at the last answer" } else { "" };
+        let text = format!("{ready} of {} {} ready{when}", nodes.len(), plural(nodes.len(), "node"));
+        page.text(0, &[(StyleRole::Text, text)], 2);
+    }
+    if let Some(problem) = problem(model, model.active) {
+        page.section("PROBLEM", "");
+        page.text(0, &[(StyleRole::Failing, problem.text)], 6);
+        page.text(0, &[(StyleRole::Hint, problem.hint)], 6);
+    }
+}
+
+/// The height of a change in the pane, in lines.
+const CHANGE: usize = 3;
+
+/// Adds the details of a group.
+pub(crate) fn add_group(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, group: &GroupKey, rows: usize) {
+    let world = model.world();
+    page.title(&clean(&group.name), group.kind.as_str());
+    let count = world.members(group).count();
+    let troubled = world.members(group).filter(|service| world.state(&service.id).is_trouble()).count();
+    let stopped = world.members(group).filter(|service| world.state(&service.id) == HealthState::Stopped).count();
+    let stopped = if stopped == 0 { String::new() } else { format!(", {stopped} stopped") };
+    let (role, text) = match troubled {
+        0 => (StyleRole::Text, format!("{count} {}, none unhealthy{stopped}", plural(count, "service"))),
+        _ => (StyleRole::Failing, format!("{troubled} of {count} {} unhealthy{stopped}", plural(count, "service"))),
+    };
+    page.text(0, &[(role, text)], 2);
+    add_pins(page, model, group);
+    let left = rows.saturating_sub(page.lines.len() + 2) / CHANGE;
+    add_changes(page, model, fleet, (group, &Scope::Group), left.max(2));
+}
+
+fn add_pins(page: &mut DetailLines<'_>, model: &Model, group: &GroupKey) {
+    let world = model.world();
+    page.section("PINS", "");
+    let in_force = match (world.journal_fault(), world.knows_journal(), world.history(group).pins()) {
+        (Some(_), ..) => Err("not known: the journal cannot be read"),
+        (None, false, _) | (None, true, Err(_)) => Err("reading the pins …"),
+        (None, true, Ok(text)) => text.ok_or("none"),
+    };
+    let doc = match in_force {
+        Ok(text) => pins::read(text),
+        Err(note) => return page.text(0, &[(StyleRole::Dim, note.to_owned())], 2),
+    };
+    if doc.pins.is_empty() {
+        page.text(0, &[(StyleRole::Dim, "none".to_owned())], 1);
+    }
+    for (scope, image) in &doc.pins {
+        let name = match scope {
+            PinScope::Group => "all",
+            PinScope::Member(name) | PinScope::Service(name) => name,
+        };
+        let image = if image == MANIFEST { MANIFEST.to_owned() } else { image_at(image) };
+        page.text(0, &[(StyleRole::Dim, format!("{}  ", clean(name))), (StyleRole::Text, image)], 3);
+    }
+}
+
+/// Makes the report on the node under the cursor while its details are on the screen; `knowledge` means that something was
+/// observed.
+pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
+    let known = fleet.node_details.take();
+    let is_shown = model.is_at_home() && fleet.pane == FocusedPane::Nodes && are_beside(model, fleet);
+    let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
+
+    fleet.node_details = here.map(|node| {
+        let mut shown = known
+            .filter(|known| known.node == node.id)
+            .unwrap_or_else(|| WatchedNode::new(model.active, node, model.now));
+        shown.follow_up(model, knowledge);
+        shown
+    });
+}
+
+/// Adds the details of the node under the cursor.
+pub(crate) fn add_node(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState) {
+    let Some(screen) = &fleet.node_details else { return };
+    page.title(&clean(&screen.name), "node");
+    for line in node_summary::lines(model, screen, page.room.saturating_sub(LABEL)) {
+        page.fact(line.label, &line.parts);
+    }
+    let world = model.world();
+    let is_read = world.tasks_on_node(&screen.node, screen.opened).is_some();
+    page.section(
+        "TASKS",
+        match (is_read, &world.link) {
+            (true, _) => "",
+            (false, ConnectionState::Lost { .. }) => "not known",
+            (false, _) => "reading all of them …",
+        },
+    );
+    let listed = nodes::watched_tasks(world, screen);
+    if listed.is_empty() && is_read {
+        page.text(0, &[(StyleRole::Dim, "none known".to_owned())], 1);
+    }
+    for task in listed {
+        let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+        add_task(page, model, task, (None, &format!("{}{slot}", clean(world.service_name(task)))));
+        add_error(page, model, task);
+    }
+}
+
+/// Adds the details of a service, by its id.
+pub(crate) fn add_service(
+    page: &mut DetailLines<'_>,
+    model: &Model,
+    fleet: &FleetState,
+    (id, group): (&str, &GroupKey),
+    rows: usize,
+) {
+    let Some(service) = model.world().services.get(id) else { return };
+    let note = if group.name == service.name { "" } else { &clean(&group.name) };
+    page.title(&clean(&service.name), note);
+    for line in service_facts::facts(model.cluster(), service, group, model) {
+        match line.label {
+            "image" => add_image(page, service.image()),
+            "group" => {}
+            label => page.fact(label, &line.parts),
+        }
+    }
+    add_tasks(page, model, (model.world(), service), (rows / 4).max(4));
+    add_changes(page, model, fleet, (group, &Scope::Service(service.name.clone())), if rows < 45 { 2 } else { 5 });
+    add_spec(page, model, service);
+}
+
+/// Adds the image: its name and tag, or only the tag if that is all that fits, then its digest and its repository.
+fn add_image(page: &mut DetailLines<'_>, text: &str) {
+    let Ok(image) = ImageRef::parse(text) else { return page.fact("image", &[(StyleRole::Text, clean(text))]) };
+    let name = image.short(true);
+    let name = if width(&name) + LABEL <= page.room { name } else { image.short(false) };
+    page.fact("image", &[(StyleRole::Text, clean(&name))]);
+    if let Some(digest) = digest_of(text) {
+        page.fact("digest", &[(StyleRole::Dim, digest.short().to_owned())]);
+    }
+    if !name.starts_with(image.repository()) {
+        page.fact("from", &[(StyleRole::Dim, clean(image.repository()))]);
+    }
+}
+
+/// Adds the update policy, and the names in the spec.
+fn add_spec(page: &mut DetailLines<'_>, model: &Model, service: &Service) {
+    page.section("SPEC", "");
+    let (mut policy, mut dangers) = (Vec::new(), Vec::new());
+    for line in service_settings::policy(service) {
+        match line {
+            ServiceSettingLine::Title(_) => {}
+            ServiceSettingLine::Pair(_, value) if policy.is_empty() => policy.push(value),
+            // No delay and no tolerated failures are the rule.
+            ServiceSettingLine::Pair(_, value) if value.starts_with("0 ") => {}
+            ServiceSettingLine::Pair(name, value) => policy.push(format!("{name} {value}")),
+            ServiceSettingLine::Danger(text) => dangers.push(text),
+        }
+    }
+    page.fact("updates", &[(StyleRole::Text, policy.join(" · "))]);
+    for danger in dangers {
+        page.fact("", &[(StyleRole::Waiting, format!("! {danger}"))]);
+    }
+    for (label, names) in service_settings::spec_names(model.world(), service) {
+        page.fact(label, &[(StyleRole::Text, names.join(", "))]);
+    }
 }

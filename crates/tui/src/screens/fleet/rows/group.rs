@@ -1,20 +1,22 @@
 //! A group while its rows are built, and what is kept of it until something in it changes.
 
-use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::cell::{OnceCell, RefCell};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::pins::{self, PinDoc};
+use pinnace_core::pins;
+use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::Unit;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
+use pinnace_core::time::Time;
 
-use crate::screens::change::unfinished_change_texts;
+use crate::model::unfinished_changes;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
-use crate::screens::fleet::rows::build::Density;
 use crate::screens::fleet::rows::service::{is_news, is_old, missing, row};
-use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, RowCache, ServiceRow};
+use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow};
 
 /// A group that passes the filter. Its members are read when a row needs them: thousands of groups have not changed since
 /// their rows were built.
@@ -170,7 +172,7 @@ impl<'a> GroupMembers<'a> {
             troubled: self.healths().filter(|health| health.state.is_trouble()).count() + self.missing.len(),
             images: images.into_iter().map(str::to_owned).collect(),
             drifted: self.services.iter().filter(has_drifted).count(),
-            unfinished: view.world.history(key).unfinished().map(unfinished_change_texts::describe),
+            unfinished: view.world.history(key).unfinished().map(unfinished_changes::describe),
             is_old: is_old(view.world),
             cluster: view.flat.map(clean),
         }
@@ -275,5 +277,169 @@ impl<'a> ListedGroup<'a> {
         let built = self.members(view).rows(view, self.key, layout);
         rows.extend_from_slice(&built);
         view.cache.borrow_mut().keep_group_rows(self.key, layout, built);
+    }
+}
+
+/// The density of the list: what is left out so that all trouble fits on the first page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Density {
+    /// True if healthy groups are open.
+    pub well_open: bool,
+    /// True if healthy services are listed beside those in trouble.
+    pub siblings: bool,
+    /// The most detail lines below a row.
+    pub lines: usize,
+}
+
+impl Density {
+    pub(crate) const ALL: [Self; 5] = [
+        Self { well_open: true, siblings: true, lines: 2 },
+        Self { well_open: false, siblings: true, lines: 2 },
+        Self { well_open: false, siblings: false, lines: 2 },
+        Self { well_open: false, siblings: false, lines: 1 },
+        Self { well_open: false, siblings: false, lines: 0 },
+    ];
+}
+
+/// The time after which all rows are built again: some of them show what is news for a day.
+const KEPT: Duration = Duration::from_secs(3600);
+
+/// The number of services whose rows are built anew at a time, besides those on the screen: no key waits for thousands.
+const AT_A_TIME: usize = 150;
+
+/// The same while an operator waits for the next frame.
+const AWAITED: usize = 20;
+
+/// Rows by the ids of their services. They only save work: with an empty cache, the same rows are built.
+#[derive(Clone, Debug, Default)]
+pub struct RowCache {
+    rows: HashMap<String, Arc<ServiceRow>>,
+    /// The images that pins demand of services which have others; `None` for a service without drift.
+    due: HashMap<String, Option<String>>,
+    /// The groups, as they are without a filter.
+    groups: HashMap<GroupKey, CachedGroup>,
+    /// The groups on the screen: their rows are never old.
+    in_view: HashSet<GroupKey>,
+    /// The number of services whose rows may still be built anew this time.
+    left: usize,
+    since: Time,
+    /// True if the rows are those of a flat list: only there do they name their group and their cluster.
+    is_flat: bool,
+    /// True if some rows are still old.
+    is_behind: bool,
+    /// The number of rows that were built, for tests.
+    built: usize,
+}
+
+/// A group with its rows as they were listed last.
+#[derive(Clone, Debug)]
+struct CachedGroup {
+    /// True if something in it changed since.
+    is_old: bool,
+    summary: Arc<GroupSummary>,
+    rows: Option<(GroupLayout, Vec<FleetRow>)>,
+}
+
+impl RowCache {
+    /// Notes that all rows are out of date.
+    pub(crate) fn outdate_all(&mut self) {
+        self.rows.clear();
+        self.due.clear();
+        self.groups.values_mut().for_each(|known| known.is_old = true);
+    }
+
+    /// Notes that the rows of a group and of its services, given by their ids, are out of date.
+    pub(crate) fn outdate<'a>(&mut self, group: &GroupKey, services: impl IntoIterator<Item = &'a String>) {
+        if let Some(known) = self.groups.get_mut(group) {
+            known.is_old = true;
+        }
+        for id in services {
+            self.rows.remove(id);
+            self.due.remove(id);
+        }
+    }
+
+    /// Returns what is known of a group; `None` if it has to be read. Of many old groups, some are returned as they were: then the
+    /// rows have to be built once more.
+    fn group(&mut self, group: &GroupKey) -> Option<Arc<GroupSummary>> {
+        let known = self.groups.get(group)?;
+        if known.is_old && (self.left > 0 || self.in_view.contains(group)) {
+            self.left = self.left.saturating_sub(known.summary.count);
+            return None;
+        }
+        self.is_behind |= known.is_old;
+        Some(Arc::clone(&known.summary))
+    }
+
+    /// Returns whether something in a group changed since its rows were built.
+    pub(crate) fn is_old(&self, group: &GroupKey) -> bool {
+        self.groups.get(group).is_none_or(|known| known.is_old)
+    }
+
+    fn keep_group(&mut self, group: &GroupKey, summary: &Arc<GroupSummary>) {
+        let known = CachedGroup { is_old: false, summary: Arc::clone(summary), rows: None };
+        self.groups.insert(group.clone(), known);
+    }
+
+    /// Returns the rows of a group, if they were last listed in this layout.
+    fn group_rows(&self, group: &GroupKey, layout: GroupLayout) -> Option<&[FleetRow]> {
+        let (known, rows) = self.groups.get(group)?.rows.as_ref()?;
+        (*known == layout).then_some(rows)
+    }
+
+    fn keep_group_rows(&mut self, group: &GroupKey, layout: GroupLayout, rows: Vec<FleetRow>) {
+        if let Some(known) = self.groups.get_mut(group) {
+            known.rows = Some((layout, rows));
+        }
+    }
+
+    /// Returns the number of rows that were built so far.
+    pub fn built(&self) -> usize {
+        self.built
+    }
+
+    /// Prepares the cache for building the rows: forgets what is too old, and what was built for the other kind of list.
+    pub(crate) fn begin(&mut self, now: Time, is_flat: bool, is_awaited: bool, in_view: HashSet<GroupKey>) {
+        if now.since(self.since) >= KEPT || self.is_flat != is_flat {
+            *self = Self { since: now, is_flat, built: self.built, ..Self::default() };
+        }
+        let left = if is_awaited { AWAITED } else { AT_A_TIME };
+        (self.in_view, self.left, self.is_behind) = (in_view, left, false);
+    }
+
+    /// Returns whether some rows are still old, so that they have to be built once more.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.is_behind
+    }
+
+    /// Returns the image that a service should have, if it drifted; `find` works it out if that is not known.
+    pub(crate) fn due(cache: &RefCell<Self>, service: &str, find: impl FnOnce() -> Option<String>) -> Option<String> {
+        if let Some(known) = cache.borrow().due.get(service) {
+            return known.clone();
+        }
+        let due = find();
+        cache.borrow_mut().due.insert(service.to_owned(), due.clone());
+        due
+    }
+
+    /// Returns the row of a service with at most this many lines below it; `build` makes it if it is not known.
+    pub(crate) fn row(
+        cache: &RefCell<Self>,
+        service: &str,
+        lines: usize,
+        build: impl FnOnce() -> ServiceRow,
+    ) -> Arc<ServiceRow> {
+        let known = cache.borrow().rows.get(service).cloned();
+        if let Some(row) = known.as_ref().filter(|row| row.lines == lines.min(row.all_lines())) {
+            return Arc::clone(row);
+        }
+        let is_new = known.is_none();
+        let mut row = known.unwrap_or_else(|| Arc::new(build()));
+        let lines = lines.min(row.all_lines());
+        Arc::make_mut(&mut row).lines = lines;
+        let mut cache = cache.borrow_mut();
+        cache.built += usize::from(is_new);
+        cache.rows.insert(service.to_owned(), Arc::clone(&row));
+        row
     }
 }

@@ -2,22 +2,19 @@
 
 use std::time::Duration;
 
-use pinnace_core::check::running_image_checks;
-use pinnace_core::image::{ImageRef, digest_of};
 use pinnace_core::journal::{ChangeEntry, UnitState};
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Unit, UnitAction};
-use pinnace_core::registry::{Fact, Facts, LookupError, ResolvedImage};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKey, GroupKind, is_about_image, member_of};
-use pinnace_core::swarm::{Health, HealthState};
-use pinnace_core::swarm::{NodeState, Service, TaskState};
+use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, NodeState, Service, TaskState, member_of};
 use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
-use crate::screens::change::unfinished_change_texts;
+use crate::model::badges::{Badge, badges};
+use crate::model::tasks::{cause, short_error};
+use crate::model::unfinished_changes;
 use crate::screens::fleet::order::ServiceLoss;
-use crate::screens::fleet::rows::{Badge, FleetRowsInput, RecentServiceChange, ServiceProblem, ServiceRow};
+use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServiceProblem, ServiceRow};
 
 /// The time for which an automatic rollback by the engine is shown in full.
 const NEWS: Duration = Duration::from_secs(24 * 3600);
@@ -143,7 +140,7 @@ fn changed(
 ) -> Option<RecentServiceChange> {
     let history = view.world.history(group);
     if let Some(entry) = history.unfinished().filter(|_| group.kind == GroupKind::Service) {
-        return Some(RecentServiceChange::Unfinished(unfinished_change_texts::describe(entry)));
+        return Some(RecentServiceChange::Unfinished(unfinished_changes::describe(entry)));
     }
     if health.engine_rolled_back {
         let update = service.update.as_ref();
@@ -303,89 +300,6 @@ fn are(hosts: &[String]) -> String {
         [one] => format!("{one} is"),
         many => format!("{} are", many.join(", ")),
     }
-}
-
-/// Returns an error without the image reference, which the row shows already.
-pub(crate) fn short_error(text: &str, image: &str) -> String {
-    let text = clean(text);
-    let bare = image.split('@').next().unwrap_or(image);
-    let cut = [image, bare].iter().filter(|name| name.contains(['/', ':'])).find_map(|name| {
-        let (before, after) = text.split_once(*name)?;
-        let before = before.trim_end_matches([':', ' ', '"']);
-        let after = after.trim_start_matches([':', '"']);
-        Some(format!("{before}{after}"))
-    });
-    cut.filter(|text| text.len() > 5).unwrap_or(text)
-}
-
-/// Explains by the registry's answer why a node could not get an image; `None` for other errors, and until the
-/// registry is asked.
-pub fn cause(facts: &Facts, error: &str, image: &str) -> Option<String> {
-    if !is_about_image(error) {
-        return None;
-    }
-    let host = ImageRef::parse(image).map(|image| image.host).unwrap_or_default();
-    match facts.image(image) {
-        Fact::Unknown => None,
-        Fact::Pending => Some(format!("asking {host} …")),
-        Fact::Known { .. } => Some(format!(
-            "{host} has it, but the node could not pull it: check the service's credentials and the node's network"
-        )),
-        Fact::Failed { why, .. } => Some(match why {
-            LookupError::NotFound => format!("{}, so no node can pull it", why.sentence(&host, "such image")),
-            LookupError::Unreachable(_) => format!("not known: {host} does not answer this machine"),
-            _ => clean(&why.sentence(&host, "such image")),
-        }),
-    }
-}
-
-/// Returns the badges of a service, in their order.
-pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_drifted: bool) -> Vec<Badge> {
-    let mut marks = image_badges(service.image(), facts);
-    if has_drifted {
-        marks.push(Badge::Drifted);
-    }
-    let health = world.health(&service.id);
-    // The engine pauses the update of a one-shot because its task ended.
-    if service.is_rollout_paused() && !matches!(world.state(&service.id), HealthState::Paused | HealthState::Finished) {
-        marks.push(Badge::Paused);
-    }
-    if health.is_some_and(|health| health.engine_rolled_back) {
-        marks.push(Badge::RolledBack);
-    }
-    if health.is_some_and(|health| health.restarted.is_some()) {
-        marks.push(Badge::Restarted);
-    }
-    marks.sort();
-    marks
-}
-
-/// Returns the badges about an image, from what the registry answered.
-pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
-    let mut marks = Vec::new();
-    let bare = image.split('@').next().unwrap_or_default();
-    match (digest_of(image), facts.image(bare)) {
-        (Some(digest), Fact::Known { value: ResolvedImage { digest: now, .. }, .. }) if *now != digest => {
-            marks.push(Badge::TagMoved);
-        }
-        (None, Fact::Failed { why: LookupError::NotFound, .. }) => marks.push(Badge::Gone),
-        (Some(_), Fact::Failed { why: LookupError::NotFound, .. }) => {
-            // A removed tag does not mean that its image is gone: the digest decides.
-            match facts.image(image) {
-                Fact::Failed { why: LookupError::NotFound, .. } => marks.push(Badge::Gone),
-                Fact::Known { .. } => marks.push(Badge::TagRemoved),
-                _ => {}
-            }
-        }
-        _ => {}
-    }
-    if running_image_checks::base_is_old(image, facts) {
-        marks.push(Badge::BaseOld);
-    }
-    if digest_of(image).is_none() {
-        marks.push(Badge::ByTag);
-    }
-    marks
 }
 
 /// Returns whether the row shows a recent automatic rollback by the engine; such rows come before other healthy ones.

@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use pinnace_core::image::ImageRef;
 
+use crate::widgets::tag_list::PartialRef;
+
 /// The value of an `image` key in a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinImageValue {
@@ -13,17 +15,6 @@ pub struct PinImageValue {
     text: String,
     /// The number of characters of `text` before the cursor.
     before: usize,
-}
-
-/// The part of an image reference before the cursor.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PartialRef {
-    /// The whole part.
-    pub text: String,
-    /// The repository, if the part has a valid one already.
-    pub repository: Option<String>,
-    /// The tag typed so far, may be empty; `None` if no `:` of a tag is before the cursor.
-    pub tag: Option<String>,
 }
 
 impl PinImageValue {

@@ -1,0 +1,163 @@
+//! The news of the changes that this console carries out.
+
+use pinnace_core::change::{ChangeEvent, ChangeEventKind as Happened, OperatorCommand};
+use pinnace_core::finding::Severity;
+use pinnace_core::journal::ChangeState;
+use pinnace_core::plan::PlanKind;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKey;
+
+use crate::app::stack::OpenScreen;
+use crate::app::{Dialog, State, add_to_details, attention, group_queue};
+use crate::model::Model;
+use crate::model::changes::{ChangeId, ChangeStage, LocalChange, StopRequest, find, target};
+use crate::model::clusters::{ClusterId, at_work};
+use crate::msg::Effect;
+use crate::prompts::{ActionToConfirm, TextDialog};
+use crate::screens::change::{shown, unit_text};
+
+/// Records that a requested change started.
+pub(crate) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &str) {
+    let Some(one) = model.clusters.get_mut(cluster) else { return };
+    let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();
+    let Some(local) = one.local_changes.iter_mut().rev().find(starting) else { return };
+    local.stage = ChangeStage::Running { change: change.to_owned(), stop: StopRequest::No };
+}
+
+/// Records that a requested change did not start; nothing was posted to the engine.
+pub(crate) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &str, hint: &str) {
+    let Some(one) = model.clusters.get_mut(cluster) else { return };
+    let starting = |local: &LocalChange| local.plan.id == plan && local.is_starting();
+    let Some(at) = one.local_changes.iter().rposition(starting) else { return };
+    let local = &mut one.local_changes[at];
+    match local.stage {
+        // The journal still has the change, and it can be taken over later.
+        ChangeStage::TakingOver { .. } => drop(one.local_changes.remove(at)),
+        _ => local.stage = ChangeStage::Refused { why: clean(why), hint: clean(hint) },
+    }
+    model.say(Severity::Error, format!("not started: {}", clean(why)), clean(hint));
+}
+
+/// Records that this console is done with a change, with any outcome.
+pub(crate) fn finished(state: &mut State, cluster: ClusterId, change: &str, text: &str) {
+    let id = ChangeId::Change(change.to_owned());
+    let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
+    local.stage = ChangeStage::Over { change: change.to_owned(), text: clean(text) };
+    // If the change has an outcome, `take` already reported it, before the change's log was complete.
+    if local.progress.ended.is_none() {
+        let group = local.plan.group.clone();
+        over(state, &id, &state.model.name_of(cluster, &group), text);
+    }
+}
+
+fn is_on_screen(state: &State, id: &ChangeId) -> bool {
+    matches!(state.screens.last(), Some(OpenScreen::Change(screen)) if screen.id == *id)
+}
+
+/// Reports the end of a change that is not on the screen.
+fn over(state: &mut State, id: &ChangeId, group: &str, text: &str) {
+    if !is_on_screen(state, id) {
+        state.model.say(Severity::Info, format!("the change of {group} ended: {}", clean(text)), "");
+    }
+}
+
+/// Folds an event into its change; drops events of changes that this console did not start.
+pub(crate) fn take(
+    state: &mut State,
+    cluster: ClusterId,
+    change: &str,
+    event: &ChangeEvent,
+    effects: &mut Vec<Effect>,
+) {
+    let id = ChangeId::Change(change.to_owned());
+    let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
+    let asked = local.progress.asking.is_some();
+    local.apply(event);
+    let put = !asked && local.progress.asking.is_some();
+    if put && let ChangeStage::Running { stop, .. } = &mut local.stage {
+        // The stop that was requested has come, or something else came first.
+        *stop = StopRequest::No;
+    }
+    let group = local.plan.group.clone();
+    let done = matches!(local.progress.ended, Some((ChangeState::Done, _)))
+        && local.plan.kind == PlanKind::Pin
+        && !local.keeps_draft;
+    let name = state.model.name_of(cluster, &group);
+    if let Happened::Ended { state: outcome, .. } = &event.kind {
+        over(state, &id, &name, outcome.label());
+        attention::call(&state.model, format!("the change of {name} ended: {}", outcome.label()), effects);
+    }
+    if done {
+        drop_applied_draft(state, cluster, &group, effects);
+    }
+    if put {
+        // What was said before is about a change that asked nothing.
+        state.model.notice = None;
+        let text = format!("the change of {name} waits for your answer");
+        attention::call(&state.model, text.clone(), effects);
+        if !is_on_screen(state, &id) {
+            state.model.say(Severity::Warning, text, "press h on its group to open it");
+        }
+    }
+}
+
+/// Describes the running changes that quitting would leave unfinished, else the groups that wait for their turn, for the
+/// confirmation; `None` without any.
+pub(crate) fn at_work_told(state: &State) -> Option<String> {
+    let mut open = at_work(&state.model);
+    let Some((cluster, first)) = open.next() else { return group_queue::left_by_quitting(state) };
+    let more = open.count();
+    let text = format!("{}: {}", state.model.name_of(cluster, &first.plan.group), target(&first.plan));
+    Some(if more == 0 { text } else { format!("{text}, and {more} more") })
+}
+
+/// Closes a confirmation that lost its object while it was open: the change ended or continued.
+pub(crate) fn settle_question(state: &mut State) {
+    let Some(Dialog::Ask(question)) = &state.modal else { return };
+    let is_moot = match &question.what {
+        ActionToConfirm::Quit => at_work_told(state).is_none(),
+        ActionToConfirm::OperatorCommand(order) => match state.screens.last() {
+            Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| {
+                // A stuck unit may continue automatically; then there is nothing left to confirm.
+                let moved = match order {
+                    OperatorCommand::RollBack if seen.is_rollback() => seen.progress.going_back,
+                    _ => seen.progress.asking.is_none(),
+                };
+                seen.progress.ended.is_some() || (moved && !seen.is_left_open())
+            }),
+            _ => false,
+        },
+        ActionToConfirm::Apply => false,
+    };
+    if is_moot {
+        state.set_dialog(None);
+        state.model.say(Severity::Info, "the change continued or ended; no answer is needed any more", "");
+    }
+}
+
+/// Returns whether the passing of time alone changes what the change screen shows.
+pub(crate) fn is_moving(state: &State) -> bool {
+    let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
+    let one = state.model.clusters.get(screen.cluster);
+    one.and_then(|one| find(&one.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
+}
+
+/// Keeps the open window with the details of a unit up to date while the change goes on.
+pub(crate) fn follow_details(state: &mut State) {
+    let (Some(Dialog::Detail(window)), Some(OpenScreen::Change(screen))) = (&state.modal, state.screens.last()) else {
+        return;
+    };
+    // Another window can stand over the change, such as that of a message.
+    let Some(now) = unit_text(&state.model, screen).filter(|now| now.title == window.title) else { return };
+    state.set_dialog(Some(Dialog::Detail(TextDialog { top: window.top, ..now })));
+    add_to_details(state);
+}
+
+/// Deletes the draft of a group after its pins were applied.
+fn drop_applied_draft(state: &mut State, cluster: ClusterId, group: &GroupKey, effects: &mut Vec<Effect>) {
+    let mine = |screen: &OpenScreen| matches!(screen, OpenScreen::Pins(pins) if pins.cluster == cluster && pins.group == *group);
+    // If the group's pins are open again, that is a new edit, and its draft stays.
+    if !state.screens.iter().any(mine) {
+        effects.push(Effect::DropDraft { cluster, group: group.clone() });
+    }
+}

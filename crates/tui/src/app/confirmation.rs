@@ -1,0 +1,148 @@
+//! What is asked before a plan is applied or a change is ordered to do something.
+//!
+//! A change of a protected cluster has a reason, and the operator types the cluster's name before a plan is applied or an unfinished
+//! change is taken over.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::admission::{Need, Request};
+use pinnace_core::finding::Severity;
+use pinnace_core::sanitize::clean;
+
+use crate::app::stack::OpenScreen;
+use crate::app::{Dialog, State, group_queue, input_line};
+use crate::model::clusters::ClusterId;
+use crate::msg::Effect;
+use crate::prompts::{ActionToConfirm, FooterInputPurpose};
+use crate::screens::change::{self, shown};
+use crate::screens::plan::{self, readiness};
+
+/// Asks for what a protected cluster needs, then for confirmation, as far as either is due, and acts.
+pub(crate) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
+    if !asks(state, what) {
+        ask(state, what, true, effects);
+    }
+}
+
+/// Asks the question of the top screen; acts at once if it has none.
+fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effects: &mut Vec<Effect>) {
+    let question = match (state.screens.last(), what) {
+        (Some(OpenScreen::Plan(screen)), ActionToConfirm::Apply) => {
+            plan::question(&state.model, screen, is_first_question)
+        }
+        (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
+            change::question(&state.model, screen, order)
+        }
+        _ => return,
+    };
+    match question {
+        Some(question) => state.set_dialog(Some(Dialog::Ask(question))),
+        None => carry_out(state, what, effects),
+    }
+}
+
+/// Does what was confirmed, or needs no confirmation.
+pub(crate) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
+    if what == ActionToConfirm::Quit {
+        return effects.push(Effect::Quit);
+    }
+    state.set_dialog(None);
+    match (state.screens.last(), what) {
+        (Some(OpenScreen::Plan(screen)), ActionToConfirm::Apply) => {
+            if let Some(why) = readiness::obstacle(&state.model, screen) {
+                return state.model.say(Severity::Warning, format!("not applied: {why}"), "");
+            }
+            let plans = screen.clone().into_applied();
+            group_queue::begin(state, plans, effects);
+        }
+        (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
+            change::order(&mut state.model, screen, order, effects)
+        }
+        _ => {}
+    }
+}
+
+/// Returns the clusters on which an action of the top screen has a need of this kind.
+fn clusters_with(state: &State, what: ActionToConfirm, is_kind: fn(&Need) -> bool) -> BTreeSet<ClusterId> {
+    let has = |request: Request<'_>, cluster, consent| {
+        request.needs(state.model.guard(cluster), &consent).iter().any(is_kind)
+    };
+    match (state.screens.last(), what) {
+        (Some(OpenScreen::Plan(screen)), ActionToConfirm::Apply) => {
+            let plans = screen.each().filter(|plan| !plan.is_left_out());
+            plans.filter(|plan| has(plan.request(), plan.cluster, plan.consent())).map(|plan| plan.cluster).collect()
+        }
+        (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
+            let seen = shown(&state.model, screen);
+            let request = seen.as_ref().and_then(|seen| screen.takeover(seen, order));
+            request
+                .filter(|request| has(*request, screen.cluster, screen.consent()))
+                .map(|_| screen.cluster)
+                .into_iter()
+                .collect()
+        }
+        _ => BTreeSet::new(),
+    }
+}
+
+fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId> {
+    clusters_with(state, what, |need| matches!(need, Need::ClusterName(_)))
+}
+
+/// Sets the typed name for one cluster of the top screen; `None` removes the names of all.
+fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
+    let set = |cluster, named: &mut Option<String>| {
+        if typed.is_none_or(|(of, _)| of == cluster) {
+            *named = typed.map(|(_, name)| name.to_owned());
+        }
+    };
+    match state.screens.last_mut() {
+        Some(OpenScreen::Plan(screen)) => screen.each_mut(|plan| set(plan.cluster, &mut plan.named)),
+        Some(OpenScreen::Change(screen)) => set(screen.cluster, &mut screen.named),
+        _ => {}
+    }
+}
+
+/// Asks for the reason or for the name of a cluster, if the action needs them; returns whether it asks.
+pub(crate) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
+    // A name holds for one attempt.
+    set_name(state, None);
+    let Some(cluster) = clusters_to_name(state, what).first().copied() else { return false };
+    if clusters_with(state, what, |need| matches!(need, Need::Reason(_))).is_empty() {
+        ask_name(state, cluster, what);
+        return true;
+    }
+    let name = clean(&state.model.clusters[cluster].name);
+    let text = format!("cluster {name} is protected: a change needs a reason");
+    state.model.say(Severity::Info, text, "type it, and press enter: then the cluster's name is asked for");
+    input_line::open(state, FooterInputPurpose::ReasonFor(what), None);
+    true
+}
+
+/// Opens the line for the name of a cluster. The cursor is on a plan for it, so that the header names it.
+fn ask_name(state: &mut State, cluster: ClusterId, what: ActionToConfirm) {
+    if let Some(OpenScreen::Plan(screen)) = state.screens.last_mut()
+        && screen.cluster != cluster
+    {
+        screen.turn_to(cluster);
+    }
+    input_line::open(state, FooterInputPurpose::ClusterName(what), None);
+}
+
+/// Takes the typed name of the cluster that the header names. If it is the right one, asks for that of the next cluster, or
+/// continues.
+pub(crate) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, effects: &mut Vec<Effect>) {
+    state.set_dialog(None);
+    let (cluster, name) = (state.model.active, state.model.cluster().name.clone());
+    set_name(state, Some((cluster, typed.trim())));
+    let unnamed = clusters_to_name(state, what);
+    if unnamed.contains(&cluster) {
+        let text = format!("not confirmed: the name of this cluster is {}", clean(&name));
+        state.model.say(Severity::Warning, text, "type it, or press esc to cancel");
+        return ask_name(state, cluster, what);
+    }
+    match unnamed.first().copied() {
+        Some(next) => ask_name(state, next, what),
+        None => ask(state, what, false, effects),
+    }
+}

@@ -1,0 +1,169 @@
+//! Polling and queries, limited to what is on the screen.
+//!
+//! On start, a registry is queried only about failing images. Queries about the other rows on the screen follow
+//! while the operator is active. Only the change records are read for all groups, as the totals need them.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::check;
+use pinnace_core::recording::{ASK_AGAIN, failed_image_queries};
+use pinnace_core::registry::{Fact, FactQuery};
+use pinnace_core::swarm::Service;
+use pinnace_core::world::{ConnectionState, Observation};
+
+use crate::app::stack::OpenScreen;
+use crate::app::{Dialog, State, group_queue};
+use crate::model::clusters::ClusterId;
+use crate::model::{Model, rollback};
+use crate::msg::Effect;
+use crate::screens::fleet::{cluster_lists, marked_actions, visible};
+
+/// The interval at which the version manifest is read again, while a screen depends on it.
+const VERSIONS: Duration = Duration::from_secs(3600);
+
+/// Emits the effects for polling and queries; an equal request is not repeated.
+pub(crate) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
+    let is_only_listed = state.model.all_clusters && state.screens.is_empty();
+    let one = &mut state.model.clusters[state.model.active];
+    // A cluster in the list of all is connected once the operator opens it, not when the cursor passes it.
+    if one.world.link == ConnectionState::Closed && (one.is_wanted || !is_only_listed) {
+        one.world.link = ConnectionState::Connecting;
+        effects.push(Effect::Connect { cluster: state.model.active });
+    }
+    // The operator is active right after the start, but a registry is queried for more only after a first key.
+    let at_keys = state.model.is_in_use() && state.model.last_key.is_some();
+    attend(state, effects);
+    for cluster in state.model.clusters.ids() {
+        let is_shown = cluster == state.model.active;
+        let mut wants = BTreeSet::new();
+        if is_shown || state.fleet.listed.contains(&cluster) {
+            let one = &mut state.model.clusters[cluster];
+            wants = failed_image_queries(&one.world, &mut one.facts, state.model.now);
+            wants.extend(searched(state, cluster));
+        }
+        if is_shown && at_keys {
+            wants.extend(tags(state));
+            wants.extend(rollback::target_queries(&state.model));
+        }
+        if at_keys {
+            wants.extend(marked_actions::target_queries(&state.model, &state.fleet, cluster));
+        }
+        if shows(state, cluster) {
+            wants.extend(state.top().wanted_facts(&state.model, cluster));
+        }
+        wants.extend(group_queue::queries(state, cluster));
+        if let Some(Dialog::Images(picker)) = &state.modal {
+            wants.extend(picker.queries(&state.model, cluster));
+        }
+        ask(state, cluster, &wants, effects);
+    }
+}
+
+/// Emits what to poll closely in each cluster that is or was on the screen.
+fn attend(state: &mut State, effects: &mut Vec<Effect>) {
+    for cluster in state.model.clusters.ids() {
+        let in_view = if shows(state, cluster) { state.top().in_view(&state.model, cluster) } else { Vec::new() };
+        let is_known = state.fleet.listed.contains(&cluster) || state.attended.contains_key(&cluster);
+        if !is_known && in_view.is_empty() {
+            continue;
+        }
+        let node = node_in_view(state).filter(|_| cluster == state.model.active);
+        let at_keys = state.model.clusters.get(cluster).is_some_and(|one| state.model.reads_closely(one));
+        let poll = Effect::Poll { cluster, in_view, node, at_keys };
+        if state.attended.get(&cluster) != Some(&poll) {
+            state.attended.insert(cluster, poll.clone());
+            effects.push(poll);
+        }
+    }
+}
+
+/// Emits the registries to watch, for each cluster whose services run from others than before.
+pub(crate) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
+    for (cluster, one) in model.clusters.iter_mut() {
+        let hosts = one.recorder.registries.new_hosts(&one.world);
+        effects.extend(hosts.map(|hosts| Effect::WatchRegistries { cluster, hosts }));
+    }
+}
+
+/// Forgets the facts that age, and reads the swarms on the screen again.
+pub(crate) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
+    for cluster in state.top().shown_clusters(&state.model) {
+        if let Some(one) = state.model.clusters.get_mut(cluster) {
+            one.facts.forget_tags();
+            one.world.apply(Observation::Refreshed, state.model.now);
+        }
+        effects.push(Effect::Refresh { cluster });
+    }
+}
+
+fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effects: &mut Vec<Effect>) {
+    let now = state.model.now;
+    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let old = match one.facts.versions() {
+        Fact::Known { at, .. } => now.since(*at) >= VERSIONS,
+        Fact::Failed { at, .. } => now.since(*at) >= ASK_AGAIN,
+        Fact::Unknown | Fact::Pending => false,
+    };
+    if old && wants.contains(&FactQuery::Versions) {
+        one.facts.renew(&FactQuery::Versions);
+    }
+    let fresh = one.facts.ask(wants, now);
+    if fresh.is_empty() {
+        return;
+    }
+    // Rows say that a registry is being asked about an image, and nothing of other queries.
+    let reference = |want: &FactQuery| if let FactQuery::Image(text) = want { Some(text.clone()) } else { None };
+    let images: Vec<String> = fresh.iter().filter_map(reference).collect();
+    effects.push(Effect::SendQueries { cluster, wants: fresh });
+    if !images.is_empty() {
+        cluster_lists::outdate_images(&state.model, &mut state.fleet, cluster, images.iter().map(String::as_str));
+        // Else they are built anew soon.
+        if !cluster_lists::is_behind(&state.model, &state.fleet) {
+            cluster_lists::refresh(&mut state.model, &mut state.fleet);
+        }
+    }
+}
+
+/// Returns queries about the images of all services, if the filter or the palette searches for what only a registry knows.
+fn searched(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
+    let (one, filter) = (&state.model.clusters[cluster], &state.fleet.filter);
+    let finds_nothing = matches!(&state.modal, Some(Dialog::Palette(palette)) if palette.finds_nothing());
+    let asks_registries = filter.asks_registries() || finds_nothing;
+    if !filter.searches_images() && !asks_registries {
+        return BTreeSet::new();
+    }
+    let images: BTreeSet<&str> = one.world.services.values().map(Service::image).collect();
+    let mut wants = BTreeSet::new();
+    for image in images {
+        wants.extend(filter.open_queries(image, &one.facts).0);
+        if asks_registries {
+            wants.extend(check::running_image_checks::wants_of(image, &one.facts));
+        }
+    }
+    wants
+}
+
+/// Returns queries for the tags of the images on the screen, to detect moved and deleted tags.
+fn tags(state: &State) -> BTreeSet<FactQuery> {
+    if !state.screens.is_empty() {
+        return BTreeSet::new();
+    }
+    let facts = &state.model.cluster().facts;
+    let images = visible(&state.model, &state.fleet, state.model.active).filter(|row| !row.image.is_empty());
+    images.flat_map(|row| check::running_image_checks::wants_of(&row.image, facts)).collect()
+}
+
+/// Returns whether the top screen is about a cluster. The fleet is about all of them: its header counts their trouble.
+fn shows(state: &State, cluster: ClusterId) -> bool {
+    state.screens.is_empty() || state.top().shown_clusters(&state.model).contains(&cluster)
+}
+
+/// Returns the id of the node whose screen is open, also under other screens, or whose details are shown.
+fn node_in_view(state: &State) -> Option<String> {
+    let of_screen = state.screens.iter().rev().find_map(|screen| match screen {
+        OpenScreen::Node(screen) if screen.watched.cluster == state.model.active => Some(&screen.watched),
+        _ => None,
+    });
+    of_screen.or(state.fleet.node_details.as_ref()).map(|watched| watched.node.clone())
+}

@@ -1,0 +1,311 @@
+//! The open dialog: opening it, its actions, typing into it, and drawing it.
+
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::{Goal, ReplicaTarget};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::Action;
+use crate::app::confirmation::{self, asks, take_name};
+use crate::app::input_line::{self, complete, help_with_filter, take_line};
+use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen, stack};
+use crate::clipboard::copy;
+use crate::config::Theme;
+use crate::dialogs::footer_input::FooterInput;
+use crate::dialogs::help::{self, HelpLine};
+use crate::dialogs::palette::view;
+use crate::dialogs::picker::{self, PickerChoice, PickerState};
+use crate::dialogs::texts::{self, ask, text};
+use crate::dialogs::{image_picker, login};
+use crate::model::unavailable::Unavailable;
+use crate::motion;
+use crate::motion::ListState;
+use crate::msg::Effect;
+use crate::prompts::{FooterInputPurpose, TextDialog};
+use crate::screens::fleet::marked_actions;
+use crate::screens::{Intent, Resolution, commands};
+use crate::widgets::line_input::{LineInput, editing};
+use crate::widgets::popup::{PICKS, popup_page};
+use crate::wrap::wrapped;
+
+/// Draws the open dialog, if any.
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+    match &state.modal {
+        None | Some(Dialog::FooterInput(_)) => {}
+        Some(Dialog::Help(scroll)) => help::view(frame, area, &state.model, theme, &help_lines(state), *scroll),
+        Some(Dialog::Palette(list)) => {
+            let selection = state.selection();
+            view::view(frame, area, &state.model, theme, list, &|action| {
+                resolve_on_screen(state, &selection, action).err()
+            });
+        }
+        Some(Dialog::NodeActions(list, title)) => picker::view(frame, area, &state.model, theme, title, list),
+        Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, theme, "theme", list),
+        Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
+        Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
+        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
+        Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
+        Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),
+    }
+}
+
+/// Edits the line of the open dialog, and updates what depends on it.
+pub(crate) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
+    match &mut state.modal {
+        Some(Dialog::FooterInput(prompt)) => {
+            change(&mut prompt.line);
+            let (what, text) = (prompt.what, prompt.line.text().to_owned());
+            take_line(state, what, &text);
+            help_with_filter(state);
+        }
+        Some(Dialog::Palette(palette)) => palette.edit(change),
+        Some(Dialog::NodeActions(palette, _)) => {
+            change(&mut palette.line);
+            palette.at = 0;
+        }
+        Some(Dialog::Themes(palette, _)) => {
+            change(&mut palette.line);
+            palette.at = 0;
+            show_theme(state);
+        }
+        Some(Dialog::Images(picker)) => change(&mut picker.line),
+        Some(Dialog::Login(form)) => login::edit(form, change),
+        _ => {}
+    }
+}
+
+/// Uses the selected theme at once, as a preview.
+fn show_theme(state: &mut State) {
+    let Some(Dialog::Themes(palette, _)) = &state.modal else { return };
+    let name = palette.chosen().map(|item| item.name.clone());
+    if let Some(theme) = state.model.config.themes.iter().find(|theme| Some(theme.name()) == name.as_deref()) {
+        state.model.config.theme = theme.clone();
+    }
+}
+
+pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    if let Some(change) = editing(action)
+        && matches!(
+            state.modal,
+            Some(
+                Dialog::FooterInput(_)
+                    | Dialog::Palette(_)
+                    | Dialog::Themes(..)
+                    | Dialog::NodeActions(..)
+                    | Dialog::Images(_)
+                    | Dialog::Login(_)
+            )
+        )
+    {
+        return edit(state, change);
+    }
+    if action == Action::Back {
+        return close(state);
+    }
+    match &mut state.modal {
+        Some(Dialog::FooterInput(_)) if action == Action::Open => enter_line(state, effects),
+        Some(Dialog::FooterInput(_)) if matches!(action, Action::Down | Action::Up) => {
+            complete(state, action == Action::Down);
+        }
+        Some(Dialog::Palette(_)) => go_to::run(state, action, effects),
+        Some(Dialog::Themes(..) | Dialog::NodeActions(..)) => pick(state, action),
+        Some(Dialog::Images(picker)) => {
+            if let Some(goals) = picker.run(&mut state.model, action) {
+                state.set_dialog(None);
+                marked_actions::warn_of_copies(&mut state.model, &state.fleet);
+                stack::open_plans(state, goals);
+            }
+        }
+        Some(Dialog::Login(form)) => {
+            if let Some(login) = form.run(action) {
+                state.set_dialog(None);
+                effects.push(login);
+            }
+        }
+        Some(Dialog::Messages(_)) => messages(state, action, effects),
+        Some(Dialog::Ask(question)) if question.what.is_confirmed_by(action) => {
+            let what = question.what;
+            confirmation::carry_out(state, what, effects);
+        }
+        Some(Dialog::Help(_) | Dialog::Detail(_)) => slide(state, action),
+        _ => {}
+    }
+}
+
+/// Closes the dialog, and reverts what was only a preview.
+fn close(state: &mut State) {
+    let closed = state.modal.take();
+    state.refocus();
+    match closed {
+        Some(Dialog::FooterInput(prompt)) => take_line(state, prompt.what, &prompt.before),
+        Some(Dialog::Themes(_, before)) => {
+            if let Some(theme) = state.model.config.themes.iter().find(|theme| theme.name() == before) {
+                state.model.config.theme = theme.clone();
+            }
+        }
+        _ => {}
+    }
+}
+
+fn pick(state: &mut State, action: Action) {
+    let Some(Dialog::Themes(palette, _) | Dialog::NodeActions(palette, _)) = &mut state.modal else { return };
+    if action != Action::Open {
+        let len = palette.matches().len();
+        if let Some(at) = motion::moved(action, palette.at, len, PICKS) {
+            palette.at = at;
+        }
+        return show_theme(state);
+    }
+    let chosen: Option<PickerChoice> = PickerState::chosen(palette).map(|item| item.pick.clone());
+    match chosen {
+        Some(PickerChoice::Theme(_)) => state.set_dialog(None),
+        Some(PickerChoice::Nodes(nodes, action)) => {
+            state.set_dialog(None);
+            let plan = vec![(state.model.active, Goal::nodes(nodes, action))];
+            stack::open_plans(state, plan);
+        }
+        None => {}
+    }
+}
+
+fn messages(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    let page = popup_page(&state.model);
+    let len = state.model.messages.len();
+    let Some(Dialog::Messages(scroll)) = &mut state.modal else { return };
+    if motion::scroll(scroll, action, len, page) {
+        return;
+    }
+    let Some(notice) = state.model.messages.get(scroll.at).cloned() else { return };
+    match action {
+        Action::Details => {
+            let lines = vec![notice.text, notice.hint].into_iter().filter(|line| !line.is_empty()).collect();
+            let title = format!("{} at {}", notice.severity, notice.at.clock(state.model.offset));
+            state.set_dialog(Some(Dialog::Detail(TextDialog { title, lines, top: 0 })));
+        }
+        Action::Copy => copy(&mut state.model, &notice.text, effects),
+        _ => {}
+    }
+}
+
+fn slide(state: &mut State, action: Action) {
+    let page = popup_page(&state.model);
+    let width = usize::from(state.model.body().width).saturating_sub(6).max(1);
+    let help = help_lines(state).len();
+    match &mut state.modal {
+        Some(Dialog::Help(scroll)) => {
+            motion::slide(&mut scroll.top, action, help, page);
+        }
+        Some(Dialog::Detail(detail)) => {
+            // Long lines are wrapped, so the lines are counted after wrapping.
+            let lines = detail.lines.iter().map(|line| wrapped(line, width).len()).sum();
+            motion::slide(&mut detail.top, action, lines, page);
+        }
+        _ => {}
+    }
+}
+
+/// Resolves an action while a dialog is open.
+pub(crate) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) -> Resolution {
+    match (dialog, action) {
+        (_, Action::Tour) if state.model.tour.is_none() => Err(Unavailable::NoTour),
+        _ if OVER_DIALOGS.contains(&action) => Ok(Intent::Console(action)),
+        (Dialog::Ask(question), _)
+            if question.what.is_confirmed_by(action) && reading_time::ends_at(state).is_some() =>
+        {
+            Err(Unavailable::ShownJustNow)
+        }
+        // Of the orders, only the one that is asked about confirms.
+        (Dialog::Ask(question), Action::ResumeContinue | Action::ResumeRollBack | Action::ResumeKeep)
+            if !question.what.is_confirmed_by(action) =>
+        {
+            Err(Unavailable::NotHere)
+        }
+        (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
+            Err(Unavailable::NoRow)
+        }
+        _ => Ok(Intent::Local(action)),
+    }
+}
+
+/// The actions of the console that work while a dialog is open.
+const OVER_DIALOGS: [Action; 11] = [
+    Action::Quit,
+    Action::ForceQuit,
+    Action::Suspend,
+    Action::Redraw,
+    Action::Refresh,
+    Action::Tour,
+    Action::Mouse,
+    Action::Help,
+    Action::Messages,
+    Action::Palette,
+    Action::ThemePicker,
+];
+
+/// Opens the dialog of an action of the console.
+pub(crate) fn open(state: &mut State, action: Action) {
+    let dialog = match action {
+        Action::Help => Dialog::Help(ListState::default()),
+        Action::Messages => {
+            let len = state.model.messages.len();
+            Dialog::Messages(ListState { at: len.saturating_sub(1), top: len.saturating_sub(popup_page(&state.model)) })
+        }
+        Action::Palette => Dialog::Palette(Box::new(go_to::new_palette(state))),
+        Action::ThemePicker => Dialog::Themes(picker::themes(&state.model), state.model.config.theme.name().to_owned()),
+        Action::Login => Dialog::Login(Box::new(login::likely(&state.model, state.selection(), state.top().images()))),
+        _ => return,
+    };
+    state.set_dialog(Some(dialog));
+}
+
+/// Lists the keys of the top screen, with the reason for each that is not possible now.
+fn help_lines(state: &State) -> Vec<HelpLine> {
+    let selection = state.selection();
+    help::help(&state.model, &|action| resolve_on_screen(state, &selection, action).err())
+}
+
+/// Takes the text of the input line. A text that cannot be used stays there.
+fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
+    let Some(Dialog::FooterInput(input)) = state.modal.take() else { return };
+    state.refocus();
+    let text = input.line.text();
+    let taken = match input.what {
+        FooterInputPurpose::Replicas => take_number(state, &input, effects),
+        FooterInputPurpose::ReasonFor(what) => {
+            asks(state, what);
+            Ok(())
+        }
+        FooterInputPurpose::ClusterName(what) => {
+            take_name(state, what, text, effects);
+            Ok(())
+        }
+        what => {
+            let (screen, model) = state.top_mut();
+            screen.enter_line(model, what, text, effects)
+        }
+    };
+    if let Err(why) = taken {
+        state.model.say(Severity::Warning, why, "");
+        state.set_dialog(Some(Dialog::FooterInput(input)));
+    }
+}
+
+/// Plans the typed number of replicas, or the typed difference.
+fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>) -> Result<(), String> {
+    // A service that vanished meanwhile would leave its number to the next one in the list.
+    if input.services != input_line::scaled_services(state) {
+        let hint = "look at the selection, and type the number again";
+        state.model.say(Severity::Warning, "not planned: the selected services changed meanwhile", hint);
+        return Ok(());
+    }
+    let intent = if marked_actions::has_marks(&state.model, &state.fleet) {
+        marked_actions::set_replicas(&mut state.model, &state.fleet, input.line.text())
+            .map_err(|why| why.to_string())?
+    } else {
+        let Ok(service) = commands::scalable(&state.model, &state.selection()) else { return Ok(()) };
+        let target = ReplicaTarget::read(input.line.text(), service.replicas)?;
+        Intent::Scale(service, target)
+    };
+    perform(state, intent, effects);
+    Ok(())
+}

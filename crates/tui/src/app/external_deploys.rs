@@ -1,0 +1,19 @@
+//! What the console records of each cluster on this machine.
+
+use std::time::Duration;
+
+use crate::model::Model;
+use crate::msg::Effect;
+
+/// The time after a key during which the check for events waits for the operator.
+const AT_KEYS: Duration = Duration::from_millis(300);
+
+/// Emits an effect for each recording that is due.
+pub(crate) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
+    let now = model.now;
+    let at_keys = model.last_key.is_some_and(|key| now.since(key) < AT_KEYS);
+    for (cluster, one) in model.clusters.iter_mut() {
+        let due = one.recorder.look(&mut one.world, one.guard, now, at_keys);
+        effects.extend(due.into_iter().map(|recording| Effect::Record { cluster, recording }));
+    }
+}

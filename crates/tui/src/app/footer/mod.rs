@@ -1,0 +1,416 @@
+//! The footer: the keys of the current context in the keymap's order; and the last notice, on the line above them.
+
+mod places;
+
+use pinnace_core::change::OperatorCommand;
+use pinnace_core::finding::Severity;
+use pinnace_core::image::short;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext, is_command, is_motion};
+use crate::app::stack::{self, OpenScreen};
+use crate::app::{Dialog, State, resolve_for};
+use crate::config::{Binding, StyleRole, Theme};
+use crate::dialogs::{footer_input, login};
+use crate::model::rollback::{RollbackTargetSummary, target_summary};
+use crate::model::selection::Selection;
+use crate::model::timeline::HistoryScope;
+use crate::model::unavailable::Unavailable;
+use crate::model::{Model, Notice};
+use crate::prompts::ActionToConfirm;
+use crate::screens::change::shown;
+use crate::screens::commands::{self, due_images};
+use crate::screens::{Destination, FooterPlace, Intent};
+use crate::widgets::line_builder::{LineBuilder, draw};
+use crate::widgets::width::middle;
+use crate::wrap::width;
+
+/// Draws the footer.
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+    let room = usize::from(area.width);
+    let mut pen = LineBuilder::new(theme, room);
+    pen.gap(MARGIN);
+    if let Some(Dialog::FooterInput(prompt)) = &state.modal {
+        footer_input::put(&mut pen, prompt, &state.model, theme, room);
+    } else if let Some(notice) = state.model.notice.as_ref().filter(|_| !state.model.has_notice_line()) {
+        note(&mut pen, notice);
+    } else {
+        keys(&mut pen, state, room);
+    }
+    draw(frame, area, 0, &pen.line());
+}
+
+fn note(pen: &mut LineBuilder<'_>, notice: &Notice) {
+    let role = match notice.severity {
+        Severity::Error => StyleRole::Error,
+        Severity::Warning => StyleRole::Warning,
+        Severity::Info => StyleRole::Info,
+    };
+    pen.put(role, &notice.text);
+    if !notice.hint.is_empty() {
+        pen.put(StyleRole::Dim, " · ").put(StyleRole::Hint, &notice.hint);
+    }
+}
+
+/// Draws the last notice on its line above the keys, if it has one: the keys that it names stay visible.
+pub(crate) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &Theme) {
+    let Some(notice) = model.notice.as_ref().filter(|_| line.height > 0) else { return };
+    let mut pen = LineBuilder::new(theme, usize::from(line.width));
+    pen.gap(1);
+    note(&mut pen, notice);
+    draw(frame, line, 0, &pen.line());
+}
+
+/// An entry of the footer.
+pub(crate) struct FooterKey {
+    /// The number of blanks before the entry.
+    indent: usize,
+    action: Action,
+    keys: String,
+    label: String,
+    /// True if the key works now.
+    possible: bool,
+    /// True while the place of the key stays empty, because what it confirms was shown just now.
+    is_blank: bool,
+}
+
+impl FooterKey {
+    /// Returns the width of the entry with the space around it, in cells.
+    fn cells(&self) -> usize {
+        width(&self.keys) + width(&self.label) + 3
+    }
+
+    /// Returns the number of blanks behind the entry.
+    fn gap(&self) -> usize {
+        if self.label.is_empty() { 1 } else { 2 }
+    }
+}
+
+/// The actions that the name of a rollback target leaves room for; on a narrow terminal, only for the first ones.
+const BESIDE_TARGET: [Action; 7] =
+    [Action::Candidates, Action::Logs, Action::Why, Action::NodeActions, Action::ToPin, Action::Pins, Action::Open];
+
+/// The number of those first ones.
+const BESIDE_NARROW: usize = 5;
+
+/// The cells before the first key.
+pub(crate) const MARGIN: usize = 1;
+
+/// Writes the keys.
+fn keys(pen: &mut LineBuilder<'_>, state: &State, room: usize) {
+    for one in shown_keys(state, room) {
+        pen.gap(one.indent);
+        if one.is_blank {
+            pen.gap(width(&one.keys) + 1 + width(&one.label) + one.gap());
+            continue;
+        }
+        let (key_role, label_role) =
+            if one.possible { (StyleRole::Key, StyleRole::KeyLabel) } else { (StyleRole::KeyDim, StyleRole::KeyDim) };
+        pen.put(key_role, &one.keys).put(StyleRole::KeyLabel, " ").put(label_role, &one.label).gap(one.gap());
+    }
+}
+
+/// Returns the action whose key is shown at this column.
+pub(crate) fn action_at(state: &State, column: usize) -> Option<Action> {
+    if matches!(state.modal, Some(Dialog::FooterInput(_)))
+        || (state.model.notice.is_some() && !state.model.has_notice_line())
+    {
+        return None;
+    }
+    let mut start = MARGIN;
+    shown_keys(state, usize::from(state.model.size.width)).into_iter().find_map(|one| {
+        start += one.indent;
+        let end = start + width(&one.keys) + 1 + width(&one.label);
+        let is_here = (start..end).contains(&column);
+        start = end + one.gap();
+        is_here.then_some(one.action)
+    })
+}
+
+/// Returns as many keys as fit; the keys that lead out and to all others are always shown.
+fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
+    let selection = state.selection();
+    if !state.pending.is_empty() {
+        return continuations(state, &selection, room);
+    }
+    let context = state.context();
+    let keymap = &state.model.config.keymap;
+    let key = |action| keymap.keys_for(context, action).map(ToString::to_string);
+    let mut last = Vec::new();
+    let tour = state.model.tour.is_some().then_some((Action::Tour, "tour"));
+    // The key out of a screen is always shown, and so are the keys that list all others.
+    let label = if stack::is_narrowed(state) { Action::ClearFilter.label() } else { Action::Back.label() };
+    let out = (context != KeyContext::Fleet).then_some((stack::way_out(state), label));
+    // In a text, `?` is typed: what helps there has to be found by its label.
+    let help = if context.takes_text() { "help" } else { "keys" };
+    let always = [(Action::Palette, "commands"), (Action::Help, help)];
+    // The history leaves out what was no change: nodes, outages, services in trouble.
+    let is_of_changes =
+        matches!(state.screens.last(), Some(OpenScreen::History(history)) if history.span != HistoryScope::Everything);
+    let events = (is_of_changes && room >= 100).then_some((Action::Timeline, "all events"));
+    for (action, label) in events.into_iter().chain(out).chain(tour).chain(always) {
+        if let Some(key) = key(action).filter(|_| state.modal.is_none()) {
+            let label = if room < 100 && action == Action::Palette { "" } else { label };
+            last.push(FooterKey {
+                indent: 0,
+                action,
+                keys: key,
+                label: label.to_owned(),
+                possible: true,
+                is_blank: false,
+            });
+        }
+    }
+    let reserved: usize = last.iter().map(FooterKey::cells).sum();
+    let is_named = state.modal.is_none() && state.top().names_rollback_target(&state.model);
+    let target = if is_named { target_summary(&state.model, &selection) } else { None };
+    let mut wanted = wanted(state, &selection, target.is_some(), room);
+    if places::are_fixed(state, room) {
+        return places::arrange(wanted, target.as_ref(), last, room);
+    }
+    let free = room.saturating_sub(MARGIN + reserved);
+    if let Some(target) = &target {
+        name_target(target, &mut wanted, free, room);
+    }
+    let fits = fitting(&wanted, free);
+    let shown = wanted.into_iter().zip(fits).filter_map(|(one, fits)| fits.then_some(one));
+    shown.chain(last).collect()
+}
+
+/// Returns the sequences that begin with the keys pressed so far.
+fn continuations(state: &State, selection: &Selection<'_>, room: usize) -> Vec<FooterKey> {
+    let bindings = state.model.config.keymap.bindings_for(state.context());
+    let begun = bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending));
+    let key = |binding: &Binding<'_>| {
+        let key = footer_key(state, selection, binding, room);
+        FooterKey { possible: key.possible && !key.is_blank, is_blank: false, ..key }
+    };
+    begun.map(key).collect()
+}
+
+/// Returns which keys fit, first those that can be pressed now; the help shows the rest.
+pub(crate) fn fitting(wanted: &[FooterKey], mut room: usize) -> Vec<bool> {
+    let mut fits = vec![false; wanted.len()];
+    for now in [true, false] {
+        for (at, one) in wanted.iter().enumerate() {
+            let cells = one.cells();
+            // A shorter entry may still fit.
+            if one.possible == now && cells <= room {
+                fits[at] = true;
+                room -= cells;
+            }
+        }
+    }
+    fits
+}
+
+/// Returns whether an action is shown in the footer: the purpose of the screen, not navigation.
+fn is_shown(context: KeyContext, section: KeyContext, action: Action) -> bool {
+    let panes = matches!(context, KeyContext::Fleet | KeyContext::Service) && action == Action::NextPane;
+    let own = section == context || panes;
+    let always = matches!(action, Action::Back) && section == KeyContext::Global && context != KeyContext::Fleet;
+    let noise = matches!(
+        action,
+        Action::PreviousTrouble
+            | Action::Help
+            | Action::Palette
+            | Action::DetailsPane
+            | Action::SortNext
+            | Action::SortPrevious
+            | Action::MarkAll
+    );
+    let motion = is_motion(action) && !matches!(action, Action::Back | Action::NextPane);
+    ((own && (is_command(action) || matches!(action, Action::Back | Action::NextPane))) || always) && !noise && !motion
+}
+
+/// Returns the entries in the order of their importance here, without those that are never shown.
+fn wanted(state: &State, selection: &Selection<'_>, has_target: bool, room: usize) -> Vec<FooterKey> {
+    let context = state.context();
+
+    let mut seen = Vec::new();
+    let mut wanted: Vec<FooterKey> = Vec::new();
+    let bindings = state.model.config.keymap.bindings_for(context);
+    for binding in bindings.iter().filter(|binding| is_shown(context, binding.context, binding.action)) {
+        let is_way_out =
+            binding.action == Action::Back || (binding.action == Action::ClearFilter && context != KeyContext::Fleet);
+        if seen.contains(&binding.action) || (is_way_out && state.modal.is_none()) {
+            continue;
+        }
+        seen.push(binding.action);
+
+        // A question shows one key for yes, and one for no.
+        let is_order = matches!(binding.action, Action::ResumeContinue | Action::ResumeRollBack | Action::ResumeKeep);
+        if context == KeyContext::Ask && is_order {
+            continue;
+        }
+        let one = footer_key(state, selection, binding, room);
+        match state.top().footer_place(&state.model, one.action, one.possible) {
+            FooterPlace::Usual => place(state, selection, one, has_target, &mut wanted),
+            FooterPlace::Hidden => {}
+            FooterPlace::Leading(others) => {
+                let at = wanted.iter().position(|known| !others.contains(&known.action));
+                wanted.insert(at.unwrap_or(wanted.len()), one);
+            }
+        }
+    }
+    wanted
+}
+
+/// Adds an entry at its place among the others, unless it is of no use now.
+fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: bool, wanted: &mut Vec<FooterKey>) {
+    // The keys for the number of replicas share an entry where they are some of many, and the service runs.
+    let shares_entry =
+        || matches!(state.context(), KeyContext::Fleet | KeyContext::Service) && replicas(state, selection) != Some(0);
+    match one.action {
+        // Near the front if a registry refuses something; otherwise nobody needs this key.
+        Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), one),
+        Action::Login => {}
+        // Hidden while not possible, because few plans and services need these keys.
+        Action::AcceptUnverified
+        | Action::StopFirst
+        | Action::Override
+        | Action::ToPin
+        | Action::AcceptDrift
+        | Action::Why
+        | Action::NodeActions
+        | Action::ScaleUp
+        | Action::ScaleDown
+        | Action::SetReplicas
+            if !one.possible => {}
+        // One entry for the three keys, before those that only look around.
+        Action::ScaleDown | Action::SetReplicas if shares_entry() => {}
+        Action::ScaleUp if shares_entry() => place_scaling(state, &one, wanted),
+        Action::ScaleUp if state.context() != KeyContext::Plan => wanted.insert(0, one),
+        // First while the group has an unfinished change: nothing else can be done about it.
+        Action::History if one.label == OPENS_CHANGE => wanted.insert(0, one),
+        // Another image does not help a task that only lacks a node.
+        Action::NodeActions | Action::Why if commands::is_misplaced(&state.model, selection) => wanted.insert(0, one),
+        // The list to choose from belongs to the target that is proposed.
+        Action::Candidates if one.possible && has_target => {
+            // On a failed task, its log comes before another image.
+            let before = if state.context() == KeyContext::Service { Action::Logs } else { Action::Rollback };
+            let at = wanted.iter().position(|known| known.action == before).map_or(0, |at| at + 1);
+            wanted.insert(at, one);
+        }
+        // What runs is better than a pin whose image is known not to exist.
+        Action::ToPin
+            if due_images(&state.model, selection)
+                .into_iter()
+                .any(|image| state.model.cluster().facts.is_gone(image)) => {}
+        // Near the front if there is drift to resolve, or a pending task to explain.
+        Action::ToPin | Action::Why => wanted.insert(wanted.len().min(1), one),
+        _ => wanted.push(one),
+    }
+}
+
+/// Adds one entry for the keys that change the number of replicas.
+fn place_scaling(state: &State, one: &FooterKey, wanted: &mut Vec<FooterKey>) {
+    let key = |action| state.model.config.keymap.keys_for(state.context(), action).map(ToString::to_string);
+    let all = [Action::ScaleUp, Action::ScaleDown, Action::SetReplicas];
+    let (shown, label) = if state.model.size.width < 100 { (&all[..2], "scale") } else { (&all[..], "replicas") };
+    let keys = shown.iter().copied().filter_map(key);
+    let one = FooterKey { keys: keys.collect::<Vec<_>>().join(" "), label: label.to_owned(), ..*one };
+    // Where little fits, it comes before the keys that open other screens.
+    let looks = |known: &FooterKey| match known.action {
+        Action::Filter | Action::NextTrouble | Action::Details => true,
+        Action::Pins => state.model.size.width < 100,
+        _ => false,
+    };
+    let at = wanted.iter().position(looks).unwrap_or(wanted.len());
+    wanted.insert(at, one);
+}
+
+/// Names the rollback target in the label of its key, as fully as the keys beside it permit.
+pub(crate) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKey], free: usize, room: usize) {
+    let kept = if room < 100 { &BESIDE_TARGET[..BESIDE_NARROW] } else { &BESIDE_TARGET[..] };
+    let beside = |one: &&FooterKey| one.possible && kept.contains(&one.action);
+    let beside: usize = wanted.iter().filter(beside).map(FooterKey::cells).sum();
+    let Some(key) = wanted.iter_mut().find(|one| one.action == Action::Rollback) else { return };
+    let free = free.saturating_sub(beside + width(&key.keys) + 3);
+    key.label = target_label(target, free, room);
+}
+
+/// Returns the label of a rollback to this target in at most `free` cells, if that leaves enough of the image's name. The
+/// name gets shorter first; then the note is left out. A question mark says that it may be the present build.
+pub(crate) fn target_label(target: &RollbackTargetSummary, free: usize, room: usize) -> String {
+    const LEAST: usize = 12;
+    let most = if room < 100 { 14 } else { 30 };
+    let digest = target.digest.as_ref().map(|digest| format!(" @{}", &digest[..4])).unwrap_or_default();
+    let digest = if target.may_be_present { digest + "?" } else { digest };
+    let note = if room < 100 || target.note.is_empty() { String::new() } else { format!(" ({})", target.note) };
+    let verb = if target.undoes_rollback { "undo rollback, to " } else { "roll back to " };
+    let left = |note: &str| free.saturating_sub(width(verb) + width(&digest) + width(note));
+    let least = LEAST.min(width(&target.image));
+    // The whole name is worth more than the note.
+    let note = if left(&note) < width(&target.image).min(most) { "" } else { &note };
+    format!("{verb}{}{digest}{note}", middle(&target.image, left(note).clamp(least, most.max(least))))
+}
+
+/// Returns the label of the key that answers a question with yes.
+fn answer(state: &State, asked: ActionToConfirm) -> String {
+    let is_rollback = match state.screens.last() {
+        Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| seen.returns()),
+        _ => false,
+    };
+    // "Roll back" would read as the way back to what ran.
+    match asked {
+        ActionToConfirm::OperatorCommand(OperatorCommand::RollBack) if is_rollback => "undo the rollback".to_owned(),
+        _ => asked.label().to_owned(),
+    }
+}
+
+/// Returns the label of the key that undoes drift, with the image that it brings back.
+pub(crate) fn pin_label(state: &State, selection: &Selection<'_>, room: usize) -> String {
+    let due = due_images(&state.model, selection);
+    let most = if room < 100 { 14 } else { 24 };
+    match due.iter().next() {
+        Some(image) if due.len() == 1 => format!("to pin {}", middle(&short(image), most)),
+        Some(_) => format!("to {} pinned images", due.len()),
+        None => Action::ToPin.label().to_owned(),
+    }
+}
+
+/// The label of the key for the history while it opens an unfinished change.
+const OPENS_CHANGE: &str = "open the change";
+
+/// Makes the entry of a binding, from what its action means now.
+fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, room: usize) -> FooterKey {
+    let action = binding.action;
+    let resolution = resolve_for(state, selection, action);
+    let label = match (&state.modal, action, &resolution) {
+        (Some(dialog), ..) => dialog_label(state, dialog, action),
+        (_, Action::History, Ok(Intent::Open(Destination::Change { .. }))) => OPENS_CHANGE.to_owned(),
+        _ if let Some(label) = state.top().label(&state.model, selection, action) => label,
+        (_, Action::ToPin, _) => pin_label(state, selection, room),
+        (_, Action::ScaleUp, _) if replicas(state, selection) == Some(0) => "start".to_owned(),
+        (_, Action::ScaleDown, _) if replicas(state, selection) == Some(1) => "stop".to_owned(),
+        _ => action.label().to_owned(),
+    };
+    let is_blank = resolution == Err(Unavailable::ShownJustNow);
+    FooterKey {
+        indent: 0,
+        action,
+        keys: binding.keys.to_string(),
+        label,
+        possible: is_blank || resolution.is_ok(),
+        is_blank,
+    }
+}
+
+fn replicas(state: &State, selection: &Selection<'_>) -> Option<u64> {
+    commands::scalable(&state.model, selection).ok().map(|service| service.replicas)
+}
+
+fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
+    let label = match (dialog, action) {
+        (Dialog::Ask(question), Action::Open) => return answer(state, question.what),
+        (Dialog::Ask(_), Action::Back) => "cancel",
+        (Dialog::Images(_) | Dialog::NodeActions(..), Action::Open) => "plan it",
+        (Dialog::Login(_), Action::Open) => "log in",
+        (Dialog::Themes(..), Action::Open) => "use this theme",
+        (Dialog::Palette(_), Action::Open) => "go",
+        _ => action.label(),
+    };
+    label.to_owned()
+}

@@ -1,0 +1,119 @@
+//! The actions of the palette: moving in its list, and going to the chosen entry.
+
+use pinnace_core::finding::Severity;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKey;
+
+use crate::action::Action;
+use crate::app::stack::{self, OpenScreen};
+use crate::app::{Dialog, State, try_run};
+use crate::dialogs::palette::{Palette, PaletteTarget, entries};
+use crate::model::changes::ChangeId;
+use crate::model::clusters::ClusterId;
+use crate::motion;
+use crate::msg::Effect;
+use crate::screens::fleet::cluster_pane::{jump_to_cluster, jump_to_group, jump_to_service};
+use crate::screens::history::HistoryState;
+use crate::screens::{Destination, fleet};
+use crate::widgets::popup::PICKS;
+
+/// Completes an open palette with the swarm's first lists.
+pub(crate) fn after_message(state: &mut State) {
+    if let Some(Dialog::Palette(mut palette)) = state.modal.take_if(|modal| matches!(modal, Dialog::Palette(_))) {
+        palette.complete(|| new_palette(state));
+        state.modal = Some(Dialog::Palette(palette));
+    }
+}
+
+/// Runs an action of the palette.
+pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    let Some(Dialog::Palette(palette)) = &mut state.modal else { return };
+    if action != Action::Open {
+        let len = palette.listed().len();
+        if let Some(at) = motion::moved(action, palette.at, len, PICKS) {
+            palette.at = at;
+        }
+        return;
+    }
+    let Some(target) = palette.chosen().map(|entry| entry.target.clone()) else { return };
+    state.set_dialog(None);
+    if let PaletteTarget::Action(action) = target {
+        return try_run(state, action, effects);
+    }
+    let depth = state.screens.len();
+    if !go(state, target, effects) {
+        state.model.say(Severity::Warning, "it no longer exists", "");
+    }
+    if state.screens.len() > depth {
+        state.closed.clear();
+    }
+}
+
+/// Shows the target; returns false if it no longer exists.
+fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bool {
+    match target {
+        PaletteTarget::Action(_) => true,
+        PaletteTarget::Group(group) => go_to_group(state, &group, effects),
+        PaletteTarget::Service(id) => open_service(state, &id, effects),
+        PaletteTarget::Node(id) => {
+            let exists = state.model.world().nodes.contains_key(&id);
+            let cluster = state.model.active;
+            stack::open(state, Destination::Node { cluster, id }, effects);
+            exists
+        }
+        PaletteTarget::Cluster(id) => go_to_cluster(state, id, effects),
+        PaletteTarget::Elsewhere(id, target) => go_to_cluster(state, id, effects) && go(state, *target, effects),
+        PaletteTarget::Change(group, id) => {
+            let Some(entry) = state.model.world().history(&group).find(&id) else { return false };
+            if entry.slot.labels.state.is_terminal() {
+                state.push(OpenScreen::History(HistoryState::at_change(state.model.active, id)));
+            } else {
+                let cluster = state.model.active;
+                stack::open(state, Destination::Change { cluster, group, id: ChangeId::Change(id) }, effects);
+            }
+            true
+        }
+        PaletteTarget::Finding(finding) => {
+            let service = finding.services.iter().find_map(|name| state.model.world().service_named(name));
+            if let Some(id) = service.map(|service| service.id.clone()) {
+                open_service(state, &id, effects);
+            }
+            state.model.say(finding.severity, format!("{}: {}", finding.subject, finding.message), finding.hint);
+            true
+        }
+    }
+}
+
+fn open_service(state: &mut State, id: &str, effects: &mut Vec<Effect>) -> bool {
+    let Some(service) = state.model.world().services.get(id) else { return false };
+    let (name, group) = (clean(&service.name), GroupKey::of(service));
+
+    if state.screens.is_empty() {
+        // Whoever comes back to the list goes on with this service.
+        jump_to_service(&mut state.model, &mut state.fleet, &group, id);
+    }
+    let cluster = state.model.active;
+    stack::open(state, Destination::Service { cluster, id: id.to_owned(), name, group }, effects);
+    true
+}
+
+/// Closes all screens over the fleet, and moves its cursor to a group.
+fn go_to_group(state: &mut State, group: &GroupKey, effects: &mut Vec<Effect>) -> bool {
+    if state.model.world().members(group).next().is_none() {
+        return false;
+    }
+    stack::leave_all(state, effects);
+    jump_to_group(&mut state.model, &mut state.fleet, group);
+    true
+}
+
+fn go_to_cluster(state: &mut State, id: ClusterId, effects: &mut Vec<Effect>) -> bool {
+    stack::leave_all(state, effects);
+    jump_to_cluster(&mut state.model, &mut state.fleet, id);
+    true
+}
+
+/// Makes the palette of everything that is known now.
+pub(crate) fn new_palette(state: &State) -> Palette {
+    entries::palette(&state.model, fleet::nodes(&state.model, &state.fleet))
+}

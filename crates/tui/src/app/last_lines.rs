@@ -1,0 +1,72 @@
+//! The lines that the console prints after it has closed its screen: what becomes of the changes that were running.
+
+use pinnace_core::change::Question;
+use pinnace_core::sanitize::clean;
+use pinnace_core::settings::cluster_option;
+
+use crate::app::State;
+use crate::model::changes::{ChangeStage, LocalChange};
+use crate::model::clusters::{ClusterId, ClusterState, at_work};
+
+/// The changes that were running when the operator left the console.
+#[derive(Debug)]
+pub struct LeftChanges {
+    /// The cluster and the plan's id of each: a change that is starting has no id of its own yet.
+    changes: Vec<(ClusterId, String)>,
+}
+
+impl LeftChanges {
+    /// Notes the changes that are running now.
+    pub fn of(state: &State) -> Self {
+        Self { changes: at_work(&state.model).map(|(cluster, change)| (cluster, change.plan.id.clone())).collect() }
+    }
+
+    /// Returns what the operator waits for, a line for each change with a unit that has not ended.
+    pub fn awaited(&self, state: &State) -> Vec<String> {
+        // A change that waits for an answer has no such unit, unless it is stuck.
+        let is_in_work = |change: &LocalChange| matches!(change.progress.asking, None | Some(Question::Stuck { .. }));
+        let all = self.found(state).filter(|(_, _, change)| is_in_work(change));
+        all.map(|(_, name, _)| format!("finishing the current unit of the change of {name} …")).collect()
+    }
+
+    /// Returns how each change ended, with the command that continues it if it is unfinished. The swarm of the demo ends with
+    /// the console, and its changes too.
+    pub fn outcomes(&self, state: &State) -> Vec<String> {
+        let all = self.found(state);
+        all.map(|(cluster, name, change)| {
+            outcome(
+                &name,
+                change,
+                state.model.tour.is_some(),
+                &cluster_option(&cluster.name, cluster.has_local_journal),
+            )
+        })
+        .collect()
+    }
+
+    /// Finds the changes, each with its cluster and the name of its group.
+    fn found<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (&'a ClusterState, String, &'a LocalChange)> {
+        self.changes.iter().filter_map(|(id, plan)| {
+            let cluster = state.model.clusters.get(*id)?;
+            let change = cluster.local_changes.iter().rev().find(|change| change.plan.id == *plan)?;
+            Some((cluster, state.model.name_of(*id, &change.plan.group), change))
+        })
+    }
+}
+
+fn outcome(name: &str, change: &LocalChange, is_demo: bool, option: &str) -> String {
+    if let Some((state, _)) = &change.progress.ended {
+        return format!("the change of {name} ended: {}", state.label());
+    }
+    if let Some(why) = &change.progress.lost {
+        return format!("another client has the change of {name} now: {}", clean(why));
+    }
+    match (&change.stage, change.change()) {
+        (ChangeStage::Refused { why, .. }, _) => format!("the change of {name} did not start: {}", clean(why)),
+        (_, Some(_)) if is_demo => format!("the change of {name} is unfinished, and ends with the demo"),
+        (_, Some(id)) => {
+            format!("the change of {name} is unfinished; continue with `pinnace resume {}{option}`", clean(id))
+        }
+        (_, None) => format!("it is not known whether the change of {name} started; look at `pinnace history{option}`"),
+    }
+}

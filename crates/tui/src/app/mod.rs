@@ -1,0 +1,395 @@
+//! The app: the stack of screens with the open dialog, its update and its view. It is the only part that names them all.
+//!
+//! An action is resolved to an [`Intent`] or to the reason why it is not possible; footer, help and palette show that result, and the key
+//! carries it out.
+
+pub mod attention;
+mod changes;
+mod confirmation;
+mod data_requests;
+mod dialog;
+mod external_deploys;
+mod footer;
+mod go_to;
+mod group_queue;
+mod header;
+mod input_line;
+pub mod last_lines;
+mod mouse;
+mod observed;
+pub mod reading_time;
+pub mod remembered;
+pub mod stack;
+pub mod tour;
+pub mod update;
+pub mod view;
+
+use std::collections::BTreeMap;
+
+use pinnace_core::export::FixFormat;
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::Goal;
+use pinnace_core::time::Time;
+
+use self::group_queue::GroupQueue;
+use self::reading_time::ReadingTime;
+use self::remembered::RememberedLayout;
+use self::stack::{OpenScreen, carries_out, is_narrowed, leave};
+use self::update::DirtyFlags;
+use crate::action::{Action, KeyContext, is_motion, is_typing};
+use crate::clipboard::copied;
+use crate::config::{Config, Key};
+use crate::dialogs::footer_input::FooterInput;
+use crate::dialogs::image_picker::ImagePicker;
+use crate::dialogs::login::LoginForm;
+use crate::dialogs::node_actions;
+use crate::dialogs::palette::Palette;
+use crate::dialogs::picker::PickerState;
+use crate::layout::TerminalSize;
+use crate::model::banner::problem;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::Selection;
+use crate::model::unavailable::Unavailable;
+use crate::model::{Focus, Model, permanent_fix};
+use crate::motion::ListState;
+use crate::msg::Effect;
+use crate::prompts::{ActionToConfirm, Confirmation, TextDialog};
+use crate::screens::fleet::{FleetState, details, hold_cursor, moved_cursor};
+use crate::screens::{ActionOutcome, Intent, Resolution, Screen};
+
+/// The complete state of the console; drawing depends on nothing else.
+#[derive(Clone, Debug)]
+pub struct State {
+    pub model: Model,
+    /// The fleet screen, below all others.
+    pub fleet: FleetState,
+    /// The screens opened over the fleet, the top one last.
+    pub screens: Vec<OpenScreen>,
+    /// The screens that were closed and can be opened again, the newest last; a newly opened screen ends that.
+    closed: Vec<OpenScreen>,
+    /// The open dialog; it receives all keys.
+    pub modal: Option<Dialog>,
+    /// The keys pressed so far of a longer sequence.
+    pub pending: Vec<Key>,
+    /// What waits for a confirmation, with the time since the operator can read it.
+    reading_time: ReadingTime,
+    /// The changes of several groups that this console carries out one after another.
+    queues: Vec<GroupQueue>,
+    /// The work that is due before the next key or frame.
+    follow_up: DirtyFlags,
+    /// The layout as it was saved last.
+    remembered: RememberedLayout,
+    /// The last request to poll services closely, for each cluster, so that an equal one is not sent again.
+    pub attended: BTreeMap<ClusterId, Effect>,
+    /// Set if a signal or the loss of the terminal ends the console, and not the operator.
+    pub is_terminated: bool,
+}
+
+impl State {
+    /// Builds the initial state. The list should have at least one cluster.
+    pub fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
+        let mut state = Self {
+            model: Model::new(clusters, config, size, now, offset),
+            fleet: FleetState { listed: vec![ClusterId::FIRST], ..FleetState::default() },
+            screens: Vec::new(),
+            closed: Vec::new(),
+            modal: None,
+            pending: Vec::new(),
+            reading_time: ReadingTime::default(),
+            queues: Vec::new(),
+            follow_up: DirtyFlags::default(),
+            remembered: RememberedLayout::default(),
+            attended: BTreeMap::new(),
+            is_terminated: false,
+        };
+        state.remembered = RememberedLayout::of(&state);
+        state
+    }
+
+    /// Returns the context of the next key press: that of the open dialog, else that of the top screen.
+    pub fn context(&self) -> KeyContext {
+        self.modal.as_ref().map_or_else(|| self.screen_context(), Dialog::context)
+    }
+
+    /// Returns the context of the top screen, regardless of an open dialog.
+    pub fn screen_context(&self) -> KeyContext {
+        self.top().context()
+    }
+
+    /// Returns what the cursor of the top screen is on.
+    pub fn selection(&self) -> Selection<'_> {
+        self.top().selection(&self.model)
+    }
+
+    fn top(&self) -> &dyn Screen {
+        self.screens.last().map_or(&self.fleet, OpenScreen::get)
+    }
+
+    fn top_mut(&mut self) -> (&mut dyn Screen, &mut Model) {
+        (self.screens.last_mut().map_or(&mut self.fleet, OpenScreen::get_mut), &mut self.model)
+    }
+
+    /// Tells the model where the next key goes. Due whenever that may have changed.
+    fn refocus(&mut self) {
+        self.model.focus = Focus { screen: self.screen_context(), dialog: self.modal.as_ref().map(Dialog::context) };
+    }
+
+    fn set_dialog(&mut self, dialog: Option<Dialog>) {
+        self.modal = dialog;
+        self.refocus();
+    }
+
+    fn push(&mut self, screen: OpenScreen) {
+        self.screens.push(screen);
+        self.refocus();
+    }
+}
+
+/// Returns what an action means now, or why it is not possible: in the open dialog, else on the top screen.
+pub fn resolve(state: &State, action: Action) -> Resolution {
+    resolve_for(state, &state.selection(), action)
+}
+
+/// Resolves an action like [`resolve`], for a caller that asks about many.
+pub(crate) fn resolve_for(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
+    match &state.modal {
+        Some(dialog) => dialog::resolve_in_dialog(state, dialog, action),
+        None => resolve_on_screen(state, selection, action),
+    }
+}
+
+/// Resolves an action on the top screen, regardless of an open dialog.
+pub(crate) fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
+    match action {
+        _ if !carries_out(state.screen_context(), action) => Err(Unavailable::NotHere),
+        Action::Tour if state.model.tour.is_none() => Err(Unavailable::NoTour),
+        Action::Forward if state.closed.is_empty() => Err(Unavailable::NothingClosed),
+        Action::Tour | Action::Forward => Ok(Intent::Console(action)),
+        Action::ClearFilter if !state.screens.is_empty() && !is_narrowed(state) => Ok(Intent::Console(Action::Back)),
+        _ => match state.top().resolve(&state.model, selection, action)? {
+            Intent::Confirm(ActionToConfirm::Apply) if reading_time::ends_at(state).is_some() => {
+                Err(Unavailable::ShownJustNow)
+            }
+            intent => Ok(intent),
+        },
+    }
+}
+
+/// Carries out an action if it is possible now; else shows the reason.
+pub(crate) fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    if moved_cursor::is_for_gone_row(&mut state.model, &mut state.fleet, action) {
+        return;
+    }
+    match resolve(state, action) {
+        Ok(intent) => {
+            let depth = state.screens.len();
+            if state.screens.is_empty() {
+                hold_cursor(&mut state.fleet);
+            }
+            perform(state, intent, effects);
+            // Whoever folds or filters knows that rows go.
+            state.fleet.gone = None;
+            if state.screens.len() > depth && action != Action::Forward {
+                state.closed.clear();
+            }
+        }
+        Err(reason) => refuse(state, action, &reason),
+    }
+}
+
+pub(crate) fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
+    match intent {
+        Intent::Local(action) if state.modal.is_some() => dialog::run(state, action, effects),
+        Intent::Local(action) => run_on_screen(state, action, effects),
+        Intent::Console(action) => run_on_console(state, action, effects),
+        Intent::Open(destination) => stack::open(state, destination, effects),
+        Intent::Plan(goals) => stack::open_plans(state, goals),
+        Intent::Scale(service, target) => match state.screens.last_mut() {
+            Some(OpenScreen::Plan(plan)) => plan.set_replicas(&state.model, service.name, target),
+            _ => {
+                let goal = Goal::Scale { group: service.group, replicas: [(service.name, target)].into() };
+                stack::open_plans(state, vec![(service.cluster, goal)]);
+            }
+        },
+        Intent::Confirm(what) => confirmation::begin(state, what, effects),
+        Intent::Order(order) => confirmation::carry_out(state, ActionToConfirm::OperatorCommand(order), effects),
+        Intent::Prompt { what, before } => input_line::open(state, what, before),
+        Intent::Show(text) => state.set_dialog(Some(Dialog::Detail(text))),
+        Intent::PickImage { targets, name } => {
+            let picker = ImagePicker::open(&mut state.model, targets, name);
+            state.set_dialog(picker.map(|picker| Dialog::Images(Box::new(picker))));
+        }
+        Intent::PickNodeAction(ids) => {
+            let nodes: Vec<_> = ids.iter().filter_map(|id| state.model.world().nodes.get(id)).collect();
+            let (list, title) = node_actions::list(&nodes);
+            state.set_dialog(Some(Dialog::NodeActions(list, title)));
+        }
+    }
+    state.refocus();
+}
+
+fn run_on_screen(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    let (screen, model) = state.top_mut();
+    match screen.run(model, action, effects) {
+        ActionOutcome::Handled => {}
+        // A motion key needs no message if nothing can move.
+        ActionOutcome::NotMine if is_motion(action) || is_typing(action) => {}
+        ActionOutcome::NotMine => refuse(state, action, &Unavailable::NotHere),
+        ActionOutcome::Then(intent) => perform(state, intent, effects),
+    }
+    if action == Action::Details {
+        add_to_details(state);
+    }
+}
+
+fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+    match action {
+        Action::Quit | Action::ForceQuit => quit(state, effects),
+        Action::Suspend => suspend(state, effects),
+        Action::Redraw => effects.push(Effect::Redraw),
+        Action::Refresh => {
+            data_requests::refresh(state, effects);
+            (state.follow_up.knowledge, state.follow_up.image) = (true, true);
+            let (screen, model) = state.top_mut();
+            screen.refresh(model);
+        }
+        Action::Tour => tour::toggle(&mut state.model),
+        Action::Mouse => state.model.mouse.is_on = !state.model.mouse.is_on,
+        Action::DetailsPane => details::turn(&mut state.model, &mut state.fleet),
+        Action::CopyFix => copy_fix(state, effects),
+        Action::Back => leave(state, effects),
+        Action::Forward => state.screens.extend(state.closed.pop()),
+        _ => dialog::open(state, action),
+    }
+}
+
+/// Names the keys that help with a refused action and work now; empty if there are none.
+fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
+    let context = state.context();
+    let press = |action: Action, text: &str| {
+        let key = state.model.config.keymap.keys_for(context, action);
+        key.map(|key| text.replace("KEY", &key.to_string())).unwrap_or_default()
+    };
+    match reason {
+        Unavailable::ShownJustNow => return press(refused, "read it, then press KEY again"),
+        Unavailable::MarksGone => return press(Action::ClearFilter, "press KEY to clear the marks"),
+        Unavailable::NoDrift if !state.model.cluster().drifted.is_empty() => {
+            return press(Action::Filter, "press KEY and type drift to see what has drifted");
+        }
+        _ => {}
+    }
+    // Only in the history does the key that opens a row lead to its change, and only the fleet has a pane of nodes.
+    let is_astray = |other: Action| {
+        (other == Action::Open && context != KeyContext::History)
+            || (other == Action::NextPane && context != KeyContext::Fleet)
+    };
+    let helps = reason.remedies().iter().filter(|other| **other != refused && !is_astray(**other));
+    let helps = helps.filter(|other| resolve(state, **other).is_ok());
+    let key = |action: &Action| {
+        Some(format!("{} ({})", state.model.config.keymap.keys_for(context, *action)?, action.label()))
+    };
+    let keys: Vec<String> = helps.filter_map(key).collect();
+    if keys.is_empty() { String::new() } else { format!("press {}", keys.join(" or ")) }
+}
+
+/// Adds the problem to the details that were just opened: the header names their key for the full text.
+pub(crate) fn add_to_details(state: &mut State) {
+    let Some(banner) = problem(&state.model, state.model.active) else { return };
+    let Some(Dialog::Detail(detail)) = &mut state.modal else { return };
+    let cause = Some(banner.cause).filter(|cause| !banner.text.contains(cause.as_str()));
+    detail.lines.extend([String::new(), banner.text]);
+    detail.lines.extend(cause.into_iter().chain([banner.hint]));
+}
+
+/// Shows the reason why an action is not possible, and the keys that help.
+fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
+    let hint = hint(state, reason, action);
+    let label = match &state.modal {
+        Some(Dialog::Ask(question)) if question.what.is_confirmed_by(action) => question.what.label(),
+        _ => action.label(),
+    };
+    state.model.say(Severity::Info, format!("{label}: {reason}"), hint);
+}
+
+/// Ends the console; asks first while a change is running.
+pub(crate) fn quit(state: &mut State, effects: &mut Vec<Effect>) {
+    stack::save_drafts(state, effects);
+    match changes::at_work_told(state) {
+        None => effects.push(Effect::Quit),
+        Some(change) => {
+            state.set_dialog(Some(Dialog::Ask(Confirmation {
+                what: ActionToConfirm::Quit,
+                title: "Quit while a change is running?".to_owned(),
+                lines: group_queue::lines_before_quitting(state, change),
+            })));
+        }
+    }
+}
+
+/// Gives the terminal back to the shell, unless that would stop a change.
+pub(crate) fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
+    if changes::at_work_told(state).is_some() {
+        let hint = "wait for its end, or open it from its group (`h`) and detach it (`x`)";
+        state.model.say(Severity::Warning, "not suspended: the running change would stop with the console", hint);
+        return;
+    }
+    effects.push(Effect::Suspend);
+}
+
+/// Copies the permanent fix for the subject of the screen, and shows its notes.
+pub(crate) fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
+    match permanent_fix::build(&state.model, &state.selection()) {
+        Err(reason) => refuse(state, Action::CopyFix, &reason),
+        Ok(fix) => {
+            let mut hint = fix.notes.join("; ");
+            // A notice would cut off the steps that keep the database whole.
+            if fix.form == FixFormat::PgedgeApi {
+                let mut lines: Vec<String> = fix.notes.iter().flat_map(|note| [note.clone(), String::new()]).collect();
+                lines.extend(fix.text.lines().map(str::to_owned));
+                let title = "how to apply the permanent fix".to_owned();
+                state.set_dialog(Some(Dialog::Detail(TextDialog { title, lines, top: 0 })));
+                hint.insert_str(0, "merge it into the database's full spec; ");
+            }
+            state.model.say(Severity::Info, format!("sent to the terminal's clipboard: {}", fix.describe()), hint);
+            effects.push(copied(&fix.text));
+        }
+    }
+}
+
+/// The open dialog; it receives all keys.
+#[derive(Clone, Debug)]
+pub enum Dialog {
+    /// The keys of the current screen.
+    Help(ListState),
+    /// The search over commands and everything in the cluster.
+    Palette(Box<Palette>),
+    /// The list of themes, with the name of the theme to restore on cancel.
+    Themes(PickerState, String),
+    /// The list of actions on a node, with the window's title.
+    NodeActions(PickerState, String),
+    /// The notices of this session.
+    Messages(ListState),
+    /// A text in full, such as the cause of a failure.
+    Detail(TextDialog),
+    /// An input line.
+    FooterInput(FooterInput),
+    /// A question to confirm.
+    Ask(Confirmation),
+    /// The list of images to pin for a service.
+    Images(Box<ImagePicker>),
+    /// The form for a login to a registry.
+    Login(Box<LoginForm>),
+}
+
+impl Dialog {
+    /// Returns the section of the keymap for this dialog.
+    pub fn context(&self) -> KeyContext {
+        match self {
+            Self::Help(_) | Self::Detail(_) => KeyContext::Help,
+            Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) | Self::Images(_) => KeyContext::Palette,
+            Self::Messages(_) => KeyContext::Messages,
+            Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
+            Self::Ask(_) => KeyContext::Ask,
+        }
+    }
+}

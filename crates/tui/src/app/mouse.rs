@@ -1,0 +1,93 @@
+//! The mouse: a click selects, a double click opens, the wheel moves, and a click on a key in the footer presses it.
+//!
+//! A click becomes the actions that keys have, so that it can do nothing that no key does.
+
+use std::time::Duration;
+
+use crate::action::{Action, KeyContext};
+use crate::app::{Dialog, State, footer, try_run};
+use crate::msg::{Effect, MouseInput};
+use crate::screens::Click;
+
+/// The longest time between the two clicks of a double click.
+const DOUBLE: Duration = Duration::from_millis(500);
+
+/// The rows by which the wheel moves.
+const WHEEL: usize = 3;
+
+/// Carries out a use of the mouse.
+pub(crate) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effect>) {
+    state.model.last_key = Some(state.model.now);
+    match input {
+        MouseInput::Wheel(down) => {
+            state.model.notice = None;
+            let action = match (state.context(), down) {
+                (KeyContext::FooterInput | KeyContext::Ask, _) => return,
+                (KeyContext::Editor, true) => Action::CursorDown,
+                (KeyContext::Editor, false) => Action::CursorUp,
+                (_, true) => Action::Down,
+                (_, false) => Action::Up,
+            };
+            repeat(state, action, WHEEL, effects);
+        }
+        MouseInput::Click { column, row } => click(state, column, row, effects),
+    }
+}
+
+fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
+    let last = state.model.mouse.last.replace((state.model.now, row));
+    // The places are those of the screen as it was clicked on, with its notice.
+    if row == state.model.frame_layout().footer.y {
+        // The second click of a double click would press whatever key came to this place.
+        if last.is_some_and(|(at, _)| state.model.now.since(at) <= DOUBLE) {
+            return;
+        }
+        let pressed = footer::action_at(state, usize::from(column));
+        state.model.notice = None;
+        if let Some(action) = pressed {
+            try_run(state, action, effects);
+        }
+        return;
+    }
+    let clicked = match &state.modal {
+        Some(Dialog::Palette(palette)) => palette
+            .item_at(state.model.body(), column, row)
+            .map(|clicked| Click::Item { selected: palette.at, clicked }),
+        Some(_) => None,
+        None => {
+            let (screen, model) = state.top_mut();
+            screen.click(model, column, row)
+        }
+    };
+    let (now, wanted) = match clicked {
+        Some(Click::Item { selected, clicked }) => (selected, clicked),
+        Some(Click::Press(action)) => return try_run(state, action, effects),
+        None => return,
+    };
+    state.model.notice = None;
+    let action = match (state.context(), wanted > now) {
+        (KeyContext::Editor, true) => Action::CursorDown,
+        (KeyContext::Editor, false) => Action::CursorUp,
+        (_, true) => Action::Down,
+        (_, false) => Action::Up,
+    };
+    repeat(state, action, wanted.abs_diff(now), effects);
+    let is_double = last.is_some_and(|(at, before)| before == row && state.model.now.since(at) <= DOUBLE);
+    if is_double {
+        state.model.mouse.last = None;
+        let action = match state.context() {
+            KeyContext::Editor => return,
+            KeyContext::Pins => Action::Edit,
+            KeyContext::Plan => Action::ToggleFold,
+            KeyContext::Change => Action::Details,
+            _ => Action::Open,
+        };
+        try_run(state, action, effects);
+    }
+}
+
+fn repeat(state: &mut State, action: Action, times: usize, effects: &mut Vec<Effect>) {
+    for _ in 0..times {
+        try_run(state, action, effects);
+    }
+}

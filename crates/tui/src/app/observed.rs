@@ -1,0 +1,92 @@
+//! What clusters and registries report, and which rows of the fleet it changes.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::registry::{FactQuery, FactUpdate, LookupError};
+use pinnace_core::world::Observation;
+
+use crate::app::State;
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::screens::fleet::cluster_lists;
+
+/// Notes that time or the layout changed the order of the rows, or how many lines they have.
+pub(crate) fn outdate_rows(state: &mut State) {
+    cluster_lists::outdate_all(&mut state.fleet);
+    state.follow_up.rows = true;
+}
+
+/// Applies observations to the world of their cluster.
+pub(crate) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>) {
+    let now = state.model.now;
+    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let (mut touched, mut is_only_services) = (BTreeSet::new(), true);
+    for seen in seen {
+        is_only_services &= is_about_services(&seen) || one.world.knows(&seen);
+        one.recorder.registries.see(&seen);
+        touched.extend(one.world.apply(seen, now));
+    }
+
+    state.model.clusters.share_guards(cluster, &state.model.config.settings);
+    state.follow_up.rows |= match (is_only_services, touched.is_empty()) {
+        (false, _) => cluster_lists::outdate(&state.model, &mut state.fleet, cluster),
+        (true, false) => cluster_lists::outdate_groups(&state.model, &mut state.fleet, cluster, &touched),
+        (true, true) => false,
+    };
+}
+
+/// Returns whether an observation changes no rows but those of the groups that [`World::apply`] names.
+///
+/// [`World::apply`]: pinnace_core::world::World::apply
+fn is_about_services(seen: &Observation) -> bool {
+    matches!(
+        seen,
+        Observation::Services(_)
+            | Observation::ServiceIds(_)
+            | Observation::SomeServices(_)
+            | Observation::GoneServices(_)
+            | Observation::Running { .. }
+            | Observation::Tasks { .. }
+    )
+}
+
+/// Notes whether a registry answered.
+pub(crate) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Option<&str>) {
+    let now = state.model.now;
+    if state
+        .model
+        .clusters
+        .get_mut(cluster)
+        .is_some_and(|one| one.recorder.registries.note(&mut one.facts, host, now, down))
+    {
+        // What the registry confirmed counts no longer, or may be asked for again.
+        state.follow_up.knowledge = true;
+        outdate_rows(state);
+    }
+}
+
+/// Notes that a query got no answer.
+pub(crate) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why: String) {
+    let now = model.now;
+    if let Some(one) = model.clusters.get_mut(cluster) {
+        one.facts.fail(want, LookupError::Unreachable(why), now);
+    }
+}
+
+/// Takes the answer to a query.
+pub(crate) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
+    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let reference = match &learned {
+        FactUpdate::Image(reference, _) | FactUpdate::ImageInfo(reference, _) => Some(reference.clone()),
+        // The rows say nothing of these, but a filter may ask for them.
+        FactUpdate::Packages(..)
+        | FactUpdate::Tags(..)
+        | FactUpdate::Engine(..)
+        | FactUpdate::Versions(_)
+        | FactUpdate::Secret(..)
+        | FactUpdate::Login(..) => None,
+    };
+    one.recorder.registries.learn(&mut one.facts, learned);
+    state.follow_up.rows |=
+        cluster_lists::outdate_images(&state.model, &mut state.fleet, cluster, reference.as_deref());
+}

@@ -1,0 +1,80 @@
+//! The time to read what a key would confirm: a plan, or a question. Keys that are typed faster were meant for something
+//! else, as a word is that reaches the fleet instead of its filter.
+
+use std::time::Duration;
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::time::Time;
+
+use crate::app::stack::OpenScreen;
+use crate::app::{Dialog, State};
+use crate::screens::plan::PlanState;
+
+/// The time that a plan or a question must be on the screen, with no key pressed, before it can be confirmed.
+const LEAST: Duration = Duration::from_millis(500);
+
+/// What waits for a confirmation, each since it is on the screen.
+#[derive(Clone, Debug, Default)]
+pub struct ReadingTime {
+    plan: Option<ShownSubject>,
+    question: Option<ShownSubject>,
+}
+
+/// A plan or a question, with the time of its appearance or of the last key that came too early.
+#[derive(Clone, Debug)]
+struct ShownSubject {
+    id: String,
+    since: Time,
+}
+
+impl ReadingTime {
+    /// Begins the time again for what was not read yet, because a key was pressed.
+    pub(crate) fn note_key(&mut self, now: Time) {
+        let subjects = [&mut self.plan, &mut self.question].into_iter().flatten();
+        for subject in subjects.filter(|subject| now.since(subject.since) < LEAST) {
+            subject.since = now;
+        }
+    }
+}
+
+/// Notes which plan and which question are on the screen.
+pub(crate) fn after_message(state: &mut State) {
+    let question = match &state.modal {
+        Some(Dialog::Ask(question)) => Some(format!("{} {}", question.title, question.lines.join(" "))),
+        _ => None,
+    };
+    let plan = state.screens.iter().rev().find_map(|screen| match screen {
+        OpenScreen::Plan(plan) => Some(id_of(plan)),
+        _ => None,
+    });
+    // A plan that was read stays read below another screen, but none can be read there.
+    let is_on_top = matches!(state.screens.last(), Some(OpenScreen::Plan(_)));
+    note(&mut state.reading_time.question, question, true, state.model.now);
+    note(&mut state.reading_time.plan, plan.flatten(), is_on_top, state.model.now);
+}
+
+fn note(shown: &mut Option<ShownSubject>, id: Option<String>, is_on_top: bool, now: Time) {
+    if shown.as_ref().map(|shown| &shown.id) != id.as_ref() {
+        *shown = id.filter(|_| is_on_top).map(|id| ShownSubject { id, since: now });
+    }
+}
+
+/// Returns what changes whenever the plans on the screen change; `None` while one of them is incomplete.
+fn id_of(screen: &PlanState) -> Option<String> {
+    let id = |plan: &PlanState| {
+        let findings = plan.shown.plan.findings.len();
+        (plan.fresh != Freshness::Incomplete).then(|| format!("{} {findings} ", plan.shown.plan.id))
+    };
+    screen.each().map(id).collect()
+}
+
+/// Returns the time from which the question or the plan on the screen can be confirmed, if it was shown just now.
+pub fn ends_at(state: &State) -> Option<Time> {
+    let subject = match (&state.modal, state.screens.last()) {
+        (Some(Dialog::Ask(_)), _) => state.reading_time.question.as_ref(),
+        (None, Some(OpenScreen::Plan(_))) => state.reading_time.plan.as_ref(),
+        _ => None,
+    };
+    let subject = subject.filter(|subject| state.model.now.since(subject.since) < LEAST)?;
+    Some(Time(subject.since.0 + i64::try_from(LEAST.as_millis()).unwrap_or_default()))
+}

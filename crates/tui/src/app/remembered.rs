@@ -1,0 +1,92 @@
+//! The choices about the screen that the next console begins with. They are no settings: pinnace writes them itself.
+
+use pinnace_core::finding::Severity;
+use serde::{Deserialize, Serialize};
+
+use crate::app::State;
+use crate::layout::DetailsPlace;
+use crate::model::clusters::ClusterId;
+use crate::msg::Effect;
+use crate::screens::fleet::cluster_pane::jump_to_cluster;
+use crate::screens::fleet::order::{FleetOrder, NodeOrder};
+
+/// The layout of the fleet, and the cluster that was shown last.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RememberedLayout {
+    details: DetailsPlace,
+    nodes_hidden: bool,
+    services_by: FleetOrder,
+    nodes_by: NodeOrder,
+    all_clusters: bool,
+    flat: bool,
+    /// The name of the cluster that was shown last.
+    cluster: String,
+    /// The name of the cluster that the console was opened on.
+    opened_on: String,
+}
+
+impl RememberedLayout {
+    /// Returns the present choices.
+    pub(crate) fn of(state: &State) -> Self {
+        Self {
+            details: state.model.details,
+            nodes_hidden: state.fleet.nodes_hidden,
+            services_by: state.fleet.order,
+            nodes_by: state.fleet.node_order,
+            all_clusters: state.model.all_clusters,
+            flat: state.fleet.flat,
+            // In the list of all clusters, each move of the cursor can make another one active.
+            cluster: if state.model.all_clusters { &state.remembered.cluster } else { &state.model.cluster().name }
+                .clone(),
+            opened_on: state.model.clusters[ClusterId::FIRST].name.clone(),
+        }
+    }
+
+    /// Reads what [`Self::text`] wrote.
+    ///
+    /// # Errors
+    /// Returns the mistake in the text.
+    pub fn read(text: &str) -> Result<Self, String> {
+        serde_json::from_str(text).map_err(|error| error.to_string())
+    }
+
+    /// Returns the choices as the text of a file.
+    pub fn text(&self) -> String {
+        serde_json::to_string_pretty(self).unwrap_or_default()
+    }
+
+    /// Restores the choices. The last cluster is shown only if nobody named another one: neither now (`is_named`) nor by
+    /// changing what the console opens on.
+    pub fn restore(&self, state: &mut State, is_named: bool) {
+        state.model.details = self.details;
+        state.fleet.nodes_hidden = self.nodes_hidden;
+        (state.fleet.order, state.fleet.node_order) = (self.services_by, self.nodes_by);
+        state.fleet.flat = self.flat;
+        // Who names a cluster wants to see that one.
+        state.model.all_clusters = self.all_clusters && !is_named && state.model.clusters.count() > 1;
+        let first = &state.model.clusters[ClusterId::FIRST].name;
+        let last = state.model.clusters.iter().find(|(_, one)| one.name == self.cluster).map(|(id, _)| id);
+        if let Some(last) = last.filter(|last| {
+            !is_named && !state.model.all_clusters && *first == self.opened_on && *last != ClusterId::FIRST
+        }) {
+            jump_to_cluster(&mut state.model, &mut state.fleet, last);
+            let text = format!("{} is shown again, as in the last session", self.cluster);
+            state.model.say(
+                Severity::Info,
+                text,
+                format!("`--context` or the pane of clusters opens {}", self.opened_on),
+            );
+        }
+        state.remembered = Self::of(state);
+    }
+}
+
+/// Orders the layout to be saved if it changed.
+pub(crate) fn after_message(state: &mut State, effects: &mut Vec<Effect>) {
+    let now = RememberedLayout::of(state);
+    if now != state.remembered {
+        effects.push(Effect::SaveLayout(now.text()));
+        state.remembered = now;
+    }
+}

@@ -1,0 +1,207 @@
+//! The stack of screens: which there are, and how they are opened and closed.
+
+use pinnace_core::finding::Severity;
+use pinnace_core::plan::Goal;
+use pinnace_core::swarm::GroupKey;
+
+use crate::action::{Action, KeyContext, is_motion, is_typing};
+use crate::app::State;
+use crate::model::clusters::ClusterId;
+use crate::model::nodes::WatchedNode;
+use crate::motion::ListState;
+use crate::msg::Effect;
+use crate::prompts::FooterInputPurpose;
+use crate::screens::candidates::{self, CandidatesState};
+use crate::screens::change::{self, ChangeScreenState};
+use crate::screens::fleet::cluster_lists::follow_screen;
+use crate::screens::fleet::{ACTIONS, FocusedPane, show_top};
+use crate::screens::history::{self, HistoryState};
+use crate::screens::image_details::{self, ImageState};
+use crate::screens::logs::{self, LogsState};
+use crate::screens::node::{self, NodeScreenState};
+use crate::screens::pins::{self, PinsState};
+use crate::screens::plan::{self, PlanState};
+use crate::screens::service::{self, ServiceState};
+use crate::screens::{Closed, Destination, EVERYWHERE, Screen};
+
+/// A screen on the stack above the fleet.
+#[derive(Clone, Debug)]
+pub enum OpenScreen {
+    Service(ServiceState),
+    Node(NodeScreenState),
+    History(HistoryState),
+    Logs(Box<LogsState>),
+    Pins(Box<PinsState>),
+    Plan(Box<PlanState>),
+    Change(ChangeScreenState),
+    Candidates(Box<CandidatesState>),
+    Image(Box<ImageState>),
+}
+
+impl OpenScreen {
+    pub(crate) fn get(&self) -> &dyn Screen {
+        match self {
+            Self::Service(screen) => screen,
+            Self::Node(screen) => screen,
+            Self::History(screen) => screen,
+            Self::Logs(screen) => &**screen,
+            Self::Pins(screen) => &**screen,
+            Self::Plan(screen) => &**screen,
+            Self::Change(screen) => screen,
+            Self::Candidates(screen) => &**screen,
+            Self::Image(screen) => &**screen,
+        }
+    }
+
+    pub(crate) fn get_mut(&mut self) -> &mut dyn Screen {
+        match self {
+            Self::Service(screen) => screen,
+            Self::Node(screen) => screen,
+            Self::History(screen) => screen,
+            Self::Logs(screen) => &mut **screen,
+            Self::Pins(screen) => &mut **screen,
+            Self::Plan(screen) => &mut **screen,
+            Self::Change(screen) => screen,
+            Self::Candidates(screen) => &mut **screen,
+            Self::Image(screen) => &mut **screen,
+        }
+    }
+}
+
+/// Opens a screen over the others, unless its subject is gone.
+pub(crate) fn open(state: &mut State, destination: Destination, effects: &mut Vec<Effect>) {
+    let model = &mut state.model;
+    let screen = match destination {
+        Destination::Service { cluster, id, name, group } => {
+            OpenScreen::Service(ServiceState::new(&model.clusters[cluster].world, cluster, id, name, group))
+        }
+        Destination::Node { cluster, id } => {
+            let Some(node) = model.clusters[cluster].world.nodes.get(&id) else { return };
+            OpenScreen::Node(NodeScreenState {
+                watched: WatchedNode::new(cluster, node, model.now),
+                scroll: ListState::default(),
+            })
+        }
+        Destination::History { cluster, scope, newest_of } => {
+            OpenScreen::History(HistoryState::new(model, cluster, scope, newest_of))
+        }
+        Destination::Logs { cluster, subject, task } => {
+            OpenScreen::Logs(Box::new(LogsState::open(model, cluster, subject, task, effects)))
+        }
+        Destination::Pins { cluster, group, service } => {
+            OpenScreen::Pins(Box::new(PinsState::open(cluster, group, service, effects)))
+        }
+        Destination::Change { cluster, group, id } => OpenScreen::Change(ChangeScreenState::new(cluster, group, id)),
+        Destination::Candidates { cluster, service } => {
+            let one = &model.clusters[cluster];
+            let Some(service) = one.world.services.get(&service) else { return };
+            OpenScreen::Candidates(Box::new(CandidatesState::new(cluster, one, GroupKey::of(service), service)))
+        }
+        Destination::Image(image) => {
+            let selection = state.selection();
+            let (cluster, rules) = (selection.cluster, selection.rules(&state.model.clusters[selection.cluster].world));
+            OpenScreen::Image(Box::new(ImageState::open(&mut state.model, cluster, image, rules)))
+        }
+    };
+    state.push(screen);
+}
+
+/// Opens the plans for the goals of one action, one for each group of a cluster. Plans for the same goals that are on the screen
+/// stay there.
+pub(crate) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
+    // A failure stops the changes that follow, so protected clusters are last.
+    goals.sort_by_key(|(cluster, _)| state.model.clusters[*cluster].guard);
+    if let Some(OpenScreen::Plan(plan)) = state.screens.last()
+        && plan.each().map(|plan| (plan.cluster, &plan.goal)).eq(goals.iter().map(|(cluster, goal)| (*cluster, goal)))
+    {
+        return state.model.say(Severity::Info, "this is that plan", "");
+    }
+    if let Some(plan) = PlanState::open(&mut state.model, goals) {
+        state.push(OpenScreen::Plan(Box::new(plan)));
+    }
+}
+
+/// Closes the top screen; the fleet stays.
+pub(crate) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
+    save_drafts(state, effects);
+    match state.screens.pop() {
+        Some(mut screen) => {
+            if screen.get_mut().close(&mut state.model, effects) == Closed::ForNow {
+                state.closed.push(screen);
+            }
+        }
+        None => state.fleet.pane = FocusedPane::Services,
+    }
+    state.refocus();
+    follow_cluster(state);
+    if state.screens.is_empty() {
+        show_top(&state.model, &mut state.fleet);
+    }
+}
+
+/// Makes the cluster of the top screen the active one.
+pub(crate) fn follow_cluster(state: &mut State) {
+    let shown = (!state.screens.is_empty()).then(|| state.selection().cluster);
+    follow_screen(&mut state.model, &mut state.fleet, shown);
+}
+
+/// Saves the typed text of every pins screen.
+pub(crate) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
+    for screen in &mut state.screens {
+        if let OpenScreen::Pins(pins) = screen {
+            pins.save_draft(effects);
+        }
+    }
+}
+
+/// Lists the actions that only the screen of this context has, without cursor movement.
+const fn own(context: KeyContext) -> &'static [Action] {
+    match context {
+        KeyContext::Fleet => ACTIONS,
+        KeyContext::Service => service::ACTIONS,
+        KeyContext::Node => node::ACTIONS,
+        KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
+        KeyContext::Plan => plan::ACTIONS,
+        KeyContext::Change => change::ACTIONS,
+        KeyContext::History => history::ACTIONS,
+        KeyContext::Candidates => candidates::ACTIONS,
+        KeyContext::Logs => logs::ACTIONS,
+        KeyContext::Image => image_details::ACTIONS,
+        KeyContext::Messages
+        | KeyContext::Help
+        | KeyContext::Ask
+        | KeyContext::FooterInput
+        | KeyContext::Palette
+        | KeyContext::Global => &[],
+    }
+}
+
+/// Lists the actions that the screen of a context carries out, without cursor movement and typing.
+pub fn actions(context: KeyContext) -> impl Iterator<Item = Action> {
+    own(context).iter().chain(EVERYWHERE).copied()
+}
+
+/// Returns whether the screen of a context can carry an action out in any state.
+pub(crate) fn carries_out(context: KeyContext, action: Action) -> bool {
+    is_motion(action) || is_typing(action) || actions(context).any(|one| one == action)
+}
+
+/// Returns whether a filter or a search is set in the top screen: `ClearFilter` removes them first, and then leaves it.
+pub(crate) fn is_narrowed(state: &State) -> bool {
+    let uses = [FooterInputPurpose::Filter, FooterInputPurpose::LogFilter, FooterInputPurpose::LogSearch];
+    !state.screens.is_empty()
+        && uses.into_iter().any(|what| state.top().line(what).is_some_and(|text| !text.is_empty()))
+}
+
+/// Returns the action that leaves the top screen, with the key to name: where `ClearFilter` has a key, this one.
+pub(crate) fn way_out(state: &State) -> Action {
+    let clears = state.model.config.keymap.keys_for(state.context(), Action::ClearFilter).is_some();
+    if clears && !state.screens.is_empty() { Action::ClearFilter } else { Action::Back }
+}
+
+/// Closes all screens over the fleet.
+pub(crate) fn leave_all(state: &mut State, effects: &mut Vec<Effect>) {
+    while !state.screens.is_empty() {
+        leave(state, effects);
+    }
+}

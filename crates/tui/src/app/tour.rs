@@ -1,0 +1,203 @@
+//! The tour through the demo: the steps that are done, the next step, and the key for it.
+//!
+//! A step is done when the operator performed it, in whatever way; no step is done by reading.
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::journal::ChangeState;
+use pinnace_core::plan::{Goal, PlanKind};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::action::{Action, KeyContext};
+use crate::app::resolve;
+use crate::app::stack::{OpenScreen, is_narrowed, way_out};
+use crate::app::{Dialog, State};
+use crate::config::{StyleRole, Theme};
+use crate::model::Model;
+use crate::model::changes::LocalChange;
+use crate::model::tour::TourStep;
+use crate::model::unavailable::Unavailable;
+use crate::screens::fleet::FocusedPane;
+use crate::screens::fleet::rows::FleetRow;
+use crate::screens::pins::{EditedPins, PinsState};
+use crate::screens::plan::PlanState;
+use crate::screens::service::ServiceTab;
+use crate::widgets::line_builder::{LineBuilder, ascii, draw};
+use crate::wrap::width;
+
+/// The instruction that the tour shows now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TourInstruction {
+    /// The key to press and its label; none while the operator only has to wait.
+    pub key: Option<(String, &'static str)>,
+    /// The instruction, one sentence.
+    pub text: &'static str,
+}
+
+/// Hides the tour, or shows it again.
+pub(crate) fn toggle(model: &mut Model) {
+    if let Some(tour) = &mut model.tour {
+        tour.away = !tour.away;
+    }
+}
+
+/// Marks the steps that are done now.
+pub(crate) fn advance(state: &mut State) {
+    if state.model.tour.is_none() {
+        return;
+    }
+    let done: Vec<TourStep> = TourStep::ALL.into_iter().filter(|step| is_done(state, *step)).collect();
+    if let Some(tour) = &mut state.model.tour {
+        tour.done.extend(done);
+    }
+}
+
+fn is_done(state: &State, step: TourStep) -> bool {
+    let any = |wanted: &dyn Fn(&OpenScreen) -> bool| state.screens.iter().any(wanted);
+    let changes = || state.model.clusters.iter().flat_map(|(_, cluster)| &cluster.local_changes);
+    let begun = || changes().filter(|change| change.change().is_some());
+    match step {
+        TourStep::Find => {
+            any(&|screen| matches!(screen, OpenScreen::Service(_))) || matches!(state.modal, Some(Dialog::Detail(_)))
+        }
+        TourStep::Changed => any(&|screen| match screen {
+            OpenScreen::History(_) => true,
+            OpenScreen::Service(service) => service.tab == ServiceTab::Changes,
+            _ => false,
+        }),
+        TourStep::Pin => any(&|screen| matches!(screen, OpenScreen::Pins(_))),
+        TourStep::Plan => any(&|screen| matches!(screen, OpenScreen::Plan(_))),
+        TourStep::Apply => changes().next().is_some(),
+        TourStep::Watch => begun().any(|work| work.progress.ended.is_some()),
+        // A first change that was itself a rollback has shown it all: its own rollback would bring the problem back.
+        TourStep::Undo => begun().count() > 1 || begun().any(rolled_back),
+    }
+}
+
+fn rolled_back(work: &LocalChange) -> bool {
+    work.plan.kind == PlanKind::Rollback && matches!(work.progress.ended, Some((ChangeState::Done, _)))
+}
+
+/// Returns the next instruction, with the keys of the current keymap.
+pub fn instruction(state: &State) -> Option<TourInstruction> {
+    let tour = state.model.tour.as_ref()?;
+    let Some(step) = tour.next() else {
+        return Some(TourInstruction {
+            key: key(state, Action::Tour),
+            text: "that was the last step; try anything, it all ends with the demo",
+        });
+    };
+    if step == TourStep::Watch {
+        return Some(TourInstruction { key: None, text: step.describe() });
+    }
+    if let Some((action, key)) = ways(state, step).iter().find_map(|action| Some((*action, key(state, *action)?))) {
+        let text = match action {
+            Action::Acknowledge => "the plan has warnings: read them first",
+            Action::Refresh => "the plan is out of date",
+            Action::ClearFilter => "then choose a service with a problem",
+            Action::NextTrouble if step != TourStep::Find => "then choose a service with a problem",
+            Action::Plan | Action::Rollback => "this opens a plan; nothing changes yet",
+            Action::History if step == TourStep::Undo => "then roll back from there",
+            _ => step.describe(),
+        };
+        return Some(TourInstruction { key: Some(key), text });
+    }
+    // The step is not possible from here: leave the text, or go back one screen.
+    let out = [Action::LeaveEditor, way_out(state)].into_iter().find_map(|action| key(state, action));
+    let text = onward(step);
+    // Without a key before it, it is a sentence of its own.
+    let text = if out.is_none() { text.trim_start_matches("then ") } else { text };
+    Some(TourInstruction { key: out, text })
+}
+
+/// Returns the actions for a step in the current context, the best one first.
+fn ways(state: &State, step: TourStep) -> &'static [Action] {
+    let on_well = || !state.fleet.row().is_some_and(FleetRow::is_trouble);
+    let is_stale = |plan: &PlanState| matches!(plan.fresh, Freshness::Stale(_));
+    let rolls_back = |plan: &PlanState| matches!(plan.goal, Goal::Back { .. });
+    let edited = |pins: &PinsState| pins.text.as_ref().is_some_and(EditedPins::is_edited);
+    match (step, state.screens.last()) {
+        (_, None) if state.fleet.pane != FocusedPane::Services => &[],
+        (TourStep::Find | TourStep::Changed | TourStep::Pin | TourStep::Plan, None) if on_well() => {
+            &[Action::NextTrouble, Action::ClearFilter]
+        }
+        (TourStep::Find, None) => &[Action::Open],
+        (TourStep::Pin, _) => &[Action::Pins],
+        (TourStep::Plan | TourStep::Apply, Some(OpenScreen::Pins(pins))) if edited(pins) => &[Action::Plan],
+        (TourStep::Undo, Some(OpenScreen::Plan(plan))) if !rolls_back(plan) => &[],
+        (TourStep::Apply | TourStep::Undo, Some(OpenScreen::Plan(plan))) if is_stale(plan) => &[Action::Refresh],
+        (TourStep::Apply | TourStep::Undo, Some(OpenScreen::Plan(_))) => &[Action::Apply, Action::Acknowledge],
+        (TourStep::Plan | TourStep::Apply, None | Some(OpenScreen::Pins(_) | OpenScreen::Service(_)))
+        | (TourStep::Undo, Some(OpenScreen::History(_))) => &[Action::Rollback],
+        (TourStep::Changed | TourStep::Undo, _) => &[Action::History],
+        _ => &[],
+    }
+}
+
+fn onward(step: TourStep) -> &'static str {
+    match step {
+        TourStep::Find => "then open a service with a problem",
+        TourStep::Changed => "then look at what changed",
+        TourStep::Pin => "then look at the pins",
+        TourStep::Plan => "then open a plan",
+        TourStep::Apply | TourStep::Watch => "then apply a plan",
+        TourStep::Undo => "then look at the history",
+    }
+}
+
+/// Returns the key and the label of an action, if it is possible here.
+fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
+    let context = state.context();
+    if action == Action::Back && context == KeyContext::Fleet {
+        return None;
+    }
+    // A plan that was shown just now can be applied in a moment.
+    if !matches!(resolve(state, action), Ok(_) | Err(Unavailable::ShownJustNow)) {
+        return None;
+    }
+    let keys = state.model.config.keymap.keys_for(context, action)?;
+    let leaves = action == Action::ClearFilter && !state.screens.is_empty() && !is_narrowed(state);
+    Some((keys.to_string(), if leaves { Action::Back.label() } else { action.label() }))
+}
+
+/// Draws the tour, if it has rows.
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+    let Some(tour) = &state.model.tour else { return };
+    let room = usize::from(area.width);
+    let ascii = ascii(&state.model);
+    let rule = if ascii { "-" } else { "─" };
+    let keys = state.model.config.keymap.keys_for(state.context(), Action::Tour);
+    let hides = keys.map(|keys| format!(" {keys} hides it ")).unwrap_or_default();
+    let mut pen = LineBuilder::new(theme, room);
+    pen.put(StyleRole::Border, &rule.repeat(2)).put(StyleRole::Title, " tour ");
+    let dashes = pen.room().saturating_sub(width(&hides) + 2);
+    pen.put(StyleRole::Border, &rule.repeat(dashes))
+        .put(StyleRole::Dim, &hides)
+        .put(StyleRole::Border, &rule.repeat(2));
+    draw(frame, area, 0, &pen.line());
+
+    let next = tour.next();
+    let mut pen = LineBuilder::new(theme, room);
+    pen.gap(1);
+    for step in TourStep::ALL {
+        let (sign, role) = match (tour.done.contains(&step), next == Some(step)) {
+            (true, _) => (if ascii { "+" } else { "✓" }, StyleRole::Ok),
+            (false, true) => (if ascii { ">" } else { "▸" }, StyleRole::Accent),
+            (false, false) => (if ascii { "." } else { "·" }, StyleRole::Dim),
+        };
+        pen.put(role, sign).put(role, " ").put(role, step.title()).gap(2);
+    }
+    draw(frame, area, 1, &pen.line());
+
+    let Some(told) = instruction(state) else { return };
+    let mut pen = LineBuilder::new(theme, room);
+    pen.gap(1);
+    if let Some((key, label)) = &told.key {
+        pen.put(StyleRole::Key, key)
+            .put(StyleRole::KeyLabel, " ")
+            .put(StyleRole::KeyLabel, label)
+            .put(StyleRole::Dim, ": ");
+    }
+    pen.put(StyleRole::Text, told.text);
+    draw(frame, area, 2, &pen.line());
+}

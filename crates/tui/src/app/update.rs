@@ -1,0 +1,336 @@
+//! The update function: the only writer of the state. It takes a message and returns the effects to carry out.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use pinnace_core::finding::Severity;
+use pinnace_core::world::ConnectionState;
+
+use crate::action::{Action, KeyContext, is_typing};
+use crate::app::changes::{self, follow_details};
+use crate::app::observed::{failed, learn, outdate_rows, pinged, see};
+use crate::app::resolve;
+use crate::app::stack::{self, OpenScreen};
+use crate::app::{
+    Dialog, State, data_requests, dialog, external_deploys, go_to, group_queue, mouse, reading_time, remembered,
+    suspend, tour, try_run,
+};
+use crate::config::{Key, KeyMatch};
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::model::rollback::selected_rollback;
+use crate::model::unavailable::Unavailable;
+use crate::msg::{ArrivedMsg, Effect, Msg};
+use crate::screens::fleet::details::follow_cursor;
+use crate::screens::fleet::{self, cluster_lists};
+use crate::screens::{News, pins};
+
+/// Updates the state by a message and returns the effects to carry out, in order.
+pub fn update(state: &mut State, stamped: ArrivedMsg) -> Vec<Effect> {
+    let mut effects = take_in(state, stamped);
+    if !effects.contains(&Effect::Quit) {
+        effects.extend(follow_up(state));
+    }
+    effects
+}
+
+/// The work that follows from messages and is due before the next key or frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is work of its own")]
+pub struct DirtyFlags {
+    /// Set once any message was taken in.
+    is_due: bool,
+    /// Set if the fleet's rows are out of date.
+    pub(crate) rows: bool,
+    /// Set if what is known of the swarm or of images changed.
+    pub(crate) knowledge: bool,
+    /// Set if a message came that is not from the operator.
+    news: bool,
+    /// Set if the screen of an image may show something else.
+    pub(crate) image: bool,
+    /// Set if something was put off until after the frame that an operator waits for.
+    is_put_off: bool,
+}
+
+impl DirtyFlags {
+    fn note(&mut self, msg: &Msg) {
+        self.is_due = true;
+        self.news |= !matches!(msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_));
+        self.knowledge |= matches!(msg, Msg::Observed { .. } | Msg::QueryAnswered { .. } | Msg::LoggedIn { .. });
+        self.image |= matches!(msg, Msg::QueryAnswered { .. } | Msg::LoggedIn { .. } | Msg::Tick | Msg::Files { .. });
+    }
+}
+
+/// Takes a message in and returns its own effects. [`follow_up`] must be called before the next frame: what follows from
+/// many messages is worked out once, so that a thousand failing services do not keep a key waiting.
+pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
+    state.refocus();
+    // The operator acts on what is true now. Typed text acts on nothing but itself.
+    let by_operator =
+        matches!(stamped.msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_)) && !is_typed(state, &stamped.msg);
+    state.fleet.is_awaited |= by_operator;
+    let mut effects = Vec::new();
+    if by_operator {
+        if let Some(OpenScreen::Pins(pins)) = state.screens.last_mut() {
+            pins.check_now(&state.model);
+        }
+        effects = catch_up(state);
+    }
+    state.model.now = state.model.now.max(stamped.at);
+    if by_operator || !state.model.size.is_enough() {
+        state.reading_time.note_key(state.model.now);
+    }
+    if by_operator && !state.model.size.is_enough() && !quits(state, &stamped.msg) {
+        // Nobody sees what a key would do.
+        return effects;
+    }
+    state.follow_up.note(&stamped.msg);
+    for screen in &mut state.screens {
+        screen.get_mut().receive(&mut state.model, &mut stamped.msg);
+    }
+    match stamped.msg {
+        Msg::Key(key) => press(state, key, &mut effects),
+        Msg::Mouse(input) => mouse::take(state, input, &mut effects),
+        Msg::Paste(text) => paste(state, &text),
+        Msg::Resize(size) => {
+            state.model.size = size;
+            outdate_rows(state);
+        }
+        Msg::Tick => outdate_rows(state),
+        Msg::Suspend => suspend(state, &mut effects),
+        Msg::Continued => continued(&mut state.model, &mut effects),
+        Msg::Terminate => {
+            state.is_terminated = true;
+            stack::save_drafts(state, &mut effects);
+            effects.push(Effect::Quit);
+        }
+        Msg::Observed { cluster, seen } => see(state, cluster, seen),
+        Msg::QueryAnswered { cluster, learned } => learn(state, cluster, learned),
+        Msg::RegistryPinged { cluster, host, down } => pinged(state, cluster, &host, down.as_deref()),
+        Msg::QueryFailed { cluster, want, why } => failed(&mut state.model, cluster, want, why),
+        // They are for screens alone.
+        Msg::Log { .. } | Msg::TaskLog { .. } | Msg::LogEnded { .. } | Msg::Files { .. } | Msg::Draft { .. } => {}
+        Msg::ChangeStarted { cluster, plan, change } => changes::started(&mut state.model, cluster, &plan, &change),
+        Msg::ChangeRefused { cluster, plan, why, hint } => {
+            changes::refused(&mut state.model, cluster, &plan, &why, &hint)
+        }
+        Msg::ChangeEnded { cluster, change, text } => changes::finished(state, cluster, &change, &text),
+        Msg::ChangeEvent { cluster, change, event } => changes::take(state, cluster, &change, &event, &mut effects),
+        Msg::LoggedIn { cluster, host, user } => logged_in(state, cluster, &host, &user),
+        Msg::Notice(notice) => state.model.note(notice),
+    }
+    effects
+}
+
+/// Draws the screen again after a stop of the process, and asks all clusters again.
+fn continued(model: &mut Model, effects: &mut Vec<Effect>) {
+    effects.push(Effect::Redraw);
+    for (cluster, one) in model.clusters.iter_mut() {
+        // What is on the screen is as old as the stop, until the cluster answers again.
+        if one.world.link == ConnectionState::Live {
+            one.world.link = ConnectionState::Connecting;
+        }
+        effects.push(Effect::Refresh { cluster });
+    }
+}
+
+/// Works out what follows from the messages taken in since the last call, and returns its effects; does nothing if
+/// there were none. After a key that is only what the next frame needs: the rest is due after it, see [`is_behind`].
+pub fn follow_up(state: &mut State) -> Vec<Effect> {
+    let effects = catch_up(state);
+    state.fleet.is_awaited = false;
+    effects
+}
+
+fn catch_up(state: &mut State) -> Vec<Effect> {
+    let due = std::mem::take(&mut state.follow_up);
+    let mut effects = Vec::new();
+    if !due.is_due {
+        return effects;
+    }
+    let is_awaited = state.fleet.is_awaited;
+    fleet::settle_cursor(&state.model, &mut state.fleet);
+    let rows_wait = due.rows && is_awaited && cluster_lists::can_wait(&state.model, &state.fleet);
+    if due.rows && !rows_wait {
+        cluster_lists::refresh(&mut state.model, &mut state.fleet);
+        go_to::after_message(state);
+    }
+    tour::advance(state);
+    // A question about a change must not be answered for the next one.
+    changes::settle_question(state);
+    follow_details(state);
+    group_queue::advance(state, &mut effects);
+    stack::follow_cluster(state);
+    let count = state.screens.len();
+    for (at, screen) in state.screens.iter_mut().enumerate() {
+        let news = News { knowledge: due.knowledge, image: due.image, is_on_top: at + 1 == count };
+        screen.get_mut().follow_up(&mut state.model, news, &mut effects);
+    }
+    state.refocus();
+    if let Some(Dialog::Images(picker)) = &mut state.modal {
+        picker.follow_up(&state.model, due.knowledge);
+    }
+    follow_cursor(&state.model, &mut state.fleet, due.knowledge);
+    fleet::keep_in_view(&state.model, &mut state.fleet);
+    // The key may have scrolled to rows that were left for later.
+    if (rows_wait || cluster_lists::is_behind(&state.model, &state.fleet))
+        && cluster_lists::shows_old_rows(&state.model, &state.fleet)
+    {
+        cluster_lists::refresh(&mut state.model, &mut state.fleet);
+        fleet::keep_in_view(&state.model, &mut state.fleet);
+    }
+
+    if !is_awaited {
+        if due.rows || due.is_put_off {
+            data_requests::watch_registries(&mut state.model, &mut effects);
+        }
+        external_deploys::after_message(&mut state.model, &mut effects);
+    }
+    find_rollback(state, due.news || due.knowledge || !is_awaited);
+    data_requests::watch(state, &mut effects);
+    remembered::after_message(state, &mut effects);
+    reading_time::after_message(state);
+    let is_behind = rows_wait || cluster_lists::is_behind(&state.model, &state.fleet);
+    state.follow_up.rows |= is_behind;
+    state.follow_up.is_put_off |= is_awaited && (due.rows || due.knowledge || due.is_put_off);
+    state.follow_up.is_due |= is_behind || state.follow_up.is_put_off;
+    effects
+}
+
+/// Returns whether [`follow_up`] has more to do, although no message came since.
+pub fn is_behind(state: &State) -> bool {
+    state.follow_up.is_due
+}
+
+/// Returns whether a message is the key that ends the console.
+fn quits(state: &State, msg: &Msg) -> bool {
+    let Msg::Key(key) = msg else { return false };
+    state.model.config.keymap.lookup(state.context(), &[*key]) == KeyMatch::Run(Action::Quit)
+}
+
+/// Looks a key up in the current context and runs its action.
+fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
+    state.model.last_key = Some(state.model.now);
+    state.model.notice = None;
+    let context = state.context();
+    state.pending.push(key);
+    match state.model.config.keymap.lookup(context, &state.pending) {
+        KeyMatch::Pending => {}
+        KeyMatch::Run(action) => {
+            state.pending.clear();
+            // `esc` is pressed to close whatever is open; if nothing is, there is nothing to explain.
+            let is_idle = action == Action::ClearFilter && resolve(state, action) == Err(Unavailable::NoFilter);
+            if !is_idle {
+                try_run(state, action, effects);
+            }
+        }
+        KeyMatch::None => {
+            let alone = state.pending.len() == 1;
+            state.pending.clear();
+            match key.text() {
+                Some(c) if context.takes_text() => match (&state.modal, state.screens.last_mut()) {
+                    (None, Some(OpenScreen::Pins(screen))) => pins::type_in(&mut state.model, screen, c),
+                    _ => dialog::edit(state, |line| line.insert(c)),
+                },
+                // A sequence without a binding is dropped, and its last key is looked up alone.
+                _ if !alone => press(state, key, effects),
+                Some(c) => {
+                    let find = state.model.config.keymap.keys_for(context, Action::Palette);
+                    let hint = find.map(|find| format!("{find} finds every command")).unwrap_or_default();
+                    state.model.say(Severity::Info, format!("{c} does nothing here"), hint);
+                }
+                None => {}
+            }
+        }
+    }
+}
+
+/// The time for which keys alone lead to no new search: its note has an age.
+const KEPT: Duration = Duration::from_secs(1);
+
+/// The rate of [`Msg::Tick`](crate::Msg::Tick): how often time alone changes the screen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TickRate {
+    /// Every minute: only ages change.
+    Minutes,
+    /// Every second: a change is running, or news waits to be compared with the history.
+    Seconds,
+    /// Every 150 ms: an edit of the pins waits for a pause in typing, or a new plan for the time to read it.
+    Quiet,
+}
+
+impl TickRate {
+    /// Returns the time between two ticks.
+    pub fn interval(self) -> Duration {
+        match self {
+            Self::Minutes => Duration::from_secs(60),
+            Self::Seconds => Duration::from_secs(1),
+            Self::Quiet => Duration::from_millis(150),
+        }
+    }
+}
+
+/// Returns the rate at which to send [`Msg::Tick`](crate::Msg::Tick).
+pub fn pace(state: &State) -> TickRate {
+    let typed = |screen: &OpenScreen| match screen {
+        OpenScreen::Pins(pins) => pins.text.as_ref().is_some_and(|text| text.edited.is_some()),
+        _ => false,
+    };
+    let waits =
+        |screen: &OpenScreen| matches!(screen, OpenScreen::Plan(plan) if plan.each().any(|one| one.waits.is_some()));
+    if state.screens.iter().any(typed) || reading_time::ends_at(state).is_some() {
+        TickRate::Quiet
+    } else if changes::is_moving(state)
+        || state.model.cluster().facts.awaited().is_some()
+        || state.screens.last().is_some_and(waits)
+        || state.model.clusters.iter().any(|(_, one)| one.recorder.has_news())
+    {
+        TickRate::Seconds
+    } else {
+        TickRate::Minutes
+    }
+}
+
+/// Returns whether a message only edits the text of the pins, so that the thousandth of many costs no more than the first.
+pub(crate) fn is_typed(state: &State, msg: &Msg) -> bool {
+    let (true, KeyContext::Editor, Msg::Key(key)) = (state.pending.is_empty(), state.context(), msg) else {
+        return false;
+    };
+    match state.model.config.keymap.lookup(KeyContext::Editor, std::slice::from_ref(key)) {
+        KeyMatch::Run(action) => is_typing(action),
+        KeyMatch::None => key.text().is_some(),
+        KeyMatch::Pending => false,
+    }
+}
+
+/// Inserts a pasted text where keys are typed.
+fn paste(state: &mut State, text: &str) {
+    if let (None, Some(OpenScreen::Pins(screen))) = (&state.modal, state.screens.last_mut()) {
+        pins::paste(&mut state.model, screen, text);
+        return;
+    }
+    let mut fits = true;
+    dialog::edit(state, |line| fits = line.paste(text));
+    if !fits {
+        state.model.say(Severity::Warning, "not pasted: the text is too long for this line", "");
+    }
+}
+
+/// Repeats the queries that a registry refused, or answered with not found, now that it gets other credentials.
+fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
+    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let again = one.facts.forget_failed(host);
+    if again {
+        let (screen, model) = state.top_mut();
+        screen.refresh(model);
+    }
+    let text = format!("{host} is used as {user} until this console ends");
+    state.model.say(Severity::Info, text, "the password is never written to disk");
+}
+
+/// Searches for the rollback target of the selected service, unless only keys came since the last search for it.
+fn find_rollback(state: &mut State, has_news: bool) {
+    let now = state.model.now;
+    state.model.rollback.take_if(|known| has_news || now.since(known.at) >= KEPT);
+    state.model.rollback = selected_rollback(&state.model, &state.selection()).map(Cow::into_owned);
+}

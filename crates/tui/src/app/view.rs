@@ -1,0 +1,46 @@
+//! The view: `view(frame, &State, &Theme)` draws the state and cannot change it.
+//!
+//! ```text
+//!  header   the place · what needs attention · the age of the data
+//!  banner   a problem that concerns everything, while there is one
+//!  body     the top screen, and an open dialog in a window
+//!  notice   the last notice, until the next key
+//!  tour     in the demo, the operator's progress
+//!  footer   the keys that work here
+//! ```
+//!
+//! Every view is a function of frame, area, state and theme. The layout follows the size in the state; anything
+//! outside of the frame is cut off. Colour is never the only carrier: each status also has a symbol and a word.
+
+use ratatui::Frame;
+use ratatui::layout::Rect;
+use ratatui::text::Line;
+
+use crate::app::{State, dialog, footer, header, tour};
+use crate::config::{StyleRole, Theme};
+use crate::layout::{FrameLayout, LEAST, rect};
+use crate::widgets::line_builder;
+use crate::wrap::wrapped;
+
+/// Draws the whole screen.
+pub fn view(frame: &mut Frame<'_>, state: &State, theme: &Theme) {
+    let all = frame.area();
+    frame.buffer_mut().set_style(all, theme.style(StyleRole::Screen));
+    if !state.model.size.is_enough() {
+        return too_small(frame, all, theme);
+    }
+    let FrameLayout { header, banner: _, body, notice, tour, footer } = state.model.frame_layout();
+    header::view(frame, rect(header), state, theme);
+    state.top().draw(frame, rect(body), &state.model, theme);
+    dialog::view(frame, rect(body), state, theme);
+    tour::view(frame, rect(tour), state, theme);
+    footer::notice(frame, rect(notice), &state.model, theme);
+    footer::view(frame, rect(footer), state, theme);
+}
+
+fn too_small(frame: &mut Frame<'_>, all: Rect, theme: &Theme) {
+    let text = format!("pinnace needs {}x{}, this is {}x{}", LEAST.width, LEAST.height, all.width, all.height);
+    for (row, part) in wrapped(&text, usize::from(all.width)).into_iter().enumerate() {
+        line_builder::draw(frame, all, row, &Line::styled(part, theme.style(StyleRole::Text)));
+    }
+}

@@ -1,0 +1,57 @@
+//! The list of what can be done with nodes; the picked action opens its plan.
+
+use pinnace_core::plan::{NodeAction, removal_obstacle};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Availability, Node};
+
+use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
+use crate::widgets::line_input::LineInput;
+use crate::widgets::width::middle;
+
+/// Returns the list of actions on these nodes, and its title. The cursor is on the action that makes it take tasks again, else on the
+/// first that changes something.
+pub(crate) fn list(nodes: &[&Node]) -> (PickerState, String) {
+    let item = |action: NodeAction| PickerItem {
+        pick: PickerChoice::Nodes(nodes.iter().map(|node| node.id.clone()).collect(), action),
+        name: action.label().to_owned(),
+        keys: String::new(),
+        help: action.help().to_owned(),
+        why_not: why_not(nodes, action),
+    };
+    let items: Vec<PickerItem> = NodeAction::ALL.into_iter().map(item).collect();
+    let is_active = nodes.iter().all(|node| node.availability == Availability::Active);
+    let activates = |item: &PickerItem| matches!(item.pick, PickerChoice::Nodes(_, NodeAction::Activate));
+    let at = items.iter().position(|item| item.why_not.is_none() && (is_active || activates(item))).unwrap_or(0);
+    let title = match nodes {
+        [node] => format!("node {}", clean(&node.hostname)),
+        many => {
+            let names = many.iter().map(|node| clean(&node.hostname)).collect::<Vec<_>>().join(", ");
+            middle(&format!("{} nodes: {names}", many.len()), 60)
+        }
+    };
+    (PickerState { line: LineInput::default(), at, items }, title)
+}
+
+/// Returns the reason why an action is not offered for these nodes; `None` if it is. A removal must be possible for each of
+/// them, any other action needs one that is not so yet.
+pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
+    if action == NodeAction::Remove {
+        let refused = nodes.iter().find_map(|node| Some((node, removal_obstacle(node)?.0)));
+        let is_one = nodes.len() == 1;
+        return refused.map(|(node, why)| if is_one { why } else { format!("{}: {why}", clean(&node.hostname)) });
+    }
+    if nodes.iter().any(|node| !action.is_done(node)) {
+        return None;
+    }
+    let first = nodes.first().map(|node| present(node, action)).unwrap_or_default();
+    Some(if nodes.len() == 1 { format!("already {first}") } else { "all of them are already".to_owned() })
+}
+
+/// Describes what a node is that needs this action no more.
+fn present(node: &Node, action: NodeAction) -> String {
+    match action {
+        NodeAction::Promote => "a manager".to_owned(),
+        NodeAction::Demote => "a worker".to_owned(),
+        _ => node.availability.label().to_owned(),
+    }
+}

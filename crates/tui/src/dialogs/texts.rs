@@ -1,0 +1,66 @@
+//! The windows that only show text: messages, a text in full, a question.
+
+use pinnace_core::finding::Severity;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+use ratatui::text::Line;
+
+use crate::config::{StyleRole, Theme};
+use crate::model::Model;
+use crate::motion::ListState;
+use crate::prompts::{Confirmation, TextDialog};
+use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::popup::{note_hidden, popup_page, window};
+use crate::widgets::width::end;
+use crate::wrap::{width, wrapped};
+
+pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scroll: ListState) {
+    let page = popup_page(model);
+    let inner = window(frame, area, model, theme, "messages", (usize::MAX, model.messages.len().clamp(1, page)));
+    let room = usize::from(inner.width);
+    if model.messages.is_empty() {
+        let mut pen = LineBuilder::new(theme, room);
+        pen.put(StyleRole::Dim, "no messages yet");
+        draw(frame, inner, 0, &pen.line());
+    }
+    for (at, notice) in model.messages.iter().enumerate().skip(scroll.top).take(usize::from(inner.height)) {
+        let role = match notice.severity {
+            Severity::Error => StyleRole::Error,
+            Severity::Warning => StyleRole::Warning,
+            Severity::Info => StyleRole::Text,
+        };
+        let mut pen = LineBuilder::new(theme, room);
+        pen.column(StyleRole::Dim, &notice.at.clock(model.offset), 10).column(role, &notice.severity.to_string(), 9);
+        pen.put(role, &notice.text);
+        if !notice.hint.is_empty() {
+            pen.put(StyleRole::Hint, &format!(" · {}", notice.hint));
+        }
+        draw(frame, inner, at - scroll.top, &pen.line());
+        if at == scroll.at {
+            select(frame, inner, at - scroll.top, 1, theme, true);
+        }
+    }
+}
+
+pub(crate) fn text(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, detail: &TextDialog) {
+    let room = usize::from(area.width).saturating_sub(6);
+    let lines: Vec<String> = detail.lines.iter().flat_map(|line| wrapped(line, room)).collect();
+    let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&detail.title) + 2);
+    let inner = window(frame, area, model, theme, &end(&detail.title, room), (longest, lines.len()));
+    let style = theme.style(StyleRole::Text);
+    let total = lines.len();
+    for (at, line) in lines.into_iter().skip(detail.top).take(usize::from(inner.height)).enumerate() {
+        draw(frame, inner, at, &Line::styled(line, style));
+    }
+    note_hidden(frame, inner, model, theme, (detail.top, total));
+}
+
+pub(crate) fn ask(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, question: &Confirmation) {
+    let room = usize::from(area.width).saturating_sub(6);
+    let lines: Vec<String> = question.lines.iter().flat_map(|line| wrapped(line, room)).collect();
+    let longest = lines.iter().map(|line| width(line)).max().unwrap_or(0).max(width(&question.title) + 2);
+    let inner = window(frame, area, model, theme, &question.title, (longest.max(40), lines.len() + 1));
+    for (at, line) in lines.into_iter().enumerate() {
+        draw(frame, inner, at, &Line::styled(line, theme.style(StyleRole::Text)));
+    }
+}

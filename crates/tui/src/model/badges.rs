@@ -1,0 +1,121 @@
+//! The badges beside the images of services, and what they mean.
+
+use pinnace_core::check::running_image_checks;
+use pinnace_core::image::digest_of;
+use pinnace_core::registry::{Fact, Facts, LookupError, ResolvedImage};
+use pinnace_core::swarm::{HealthState, Service};
+use pinnace_core::world::World;
+
+/// A badge beside a service's image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Badge {
+    /// A rollout that is paused, beside a state that says something worse or nothing of it.
+    Paused,
+    /// Drift: the service runs another image than the pin in force names.
+    Drifted,
+    /// An image that the registry no longer has.
+    Gone,
+    /// A tag that names another image now.
+    TagMoved,
+    /// A tag that the registry no longer has, while it still has the image.
+    TagRemoved,
+    /// An automatic rollback by the engine after the last update.
+    RolledBack,
+    /// A task that failed recently and was replaced.
+    Restarted,
+    /// An image that is built on an older build of its base image.
+    BaseOld,
+    /// A tag without a digest: the next restart may bring another image.
+    ByTag,
+}
+
+impl Badge {
+    /// All badges, in the order in which they stand beside an image.
+    pub(crate) const ALL: [Self; 9] = [
+        Self::Paused,
+        Self::Drifted,
+        Self::Gone,
+        Self::TagMoved,
+        Self::TagRemoved,
+        Self::RolledBack,
+        Self::Restarted,
+        Self::BaseOld,
+        Self::ByTag,
+    ];
+
+    /// Returns the label of the badge, one or two words.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Paused => "paused",
+            Self::Drifted => "drift",
+            Self::Gone => "not found",
+            Self::TagMoved => "tag moved",
+            Self::TagRemoved => "tag removed",
+            Self::BaseOld => "base outdated",
+            Self::RolledBack => "rolled back",
+            Self::Restarted => "restarted",
+            Self::ByTag => "tag only",
+        }
+    }
+
+    /// Explains a badge about the service's image in one sentence; `None` for the others, which other facts explain.
+    pub fn describe(self) -> Option<&'static str> {
+        match self {
+            Self::Gone => Some("no longer in the registry"),
+            Self::TagMoved => Some("the registry has another build of it now"),
+            Self::TagRemoved => Some("the image itself is still in the registry"),
+            Self::BaseOld => Some("its base image has a newer build"),
+            Self::ByTag => Some("a restart may update it"),
+            Self::Paused | Self::Drifted | Self::RolledBack | Self::Restarted => None,
+        }
+    }
+}
+
+/// Returns the badges of a service, in their order.
+pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_drifted: bool) -> Vec<Badge> {
+    let mut marks = image_badges(service.image(), facts);
+    if has_drifted {
+        marks.push(Badge::Drifted);
+    }
+    let health = world.health(&service.id);
+    // The engine pauses the update of a one-shot because its task ended.
+    if service.is_rollout_paused() && !matches!(world.state(&service.id), HealthState::Paused | HealthState::Finished) {
+        marks.push(Badge::Paused);
+    }
+    if health.is_some_and(|health| health.engine_rolled_back) {
+        marks.push(Badge::RolledBack);
+    }
+    if health.is_some_and(|health| health.restarted.is_some()) {
+        marks.push(Badge::Restarted);
+    }
+    marks.sort();
+    marks
+}
+
+/// Returns the badges about an image, from what the registry answered.
+pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
+    let mut marks = Vec::new();
+    let bare = image.split('@').next().unwrap_or_default();
+    match (digest_of(image), facts.image(bare)) {
+        (Some(digest), Fact::Known { value: ResolvedImage { digest: now, .. }, .. }) if *now != digest => {
+            marks.push(Badge::TagMoved);
+        }
+        (None, Fact::Failed { why: LookupError::NotFound, .. }) => marks.push(Badge::Gone),
+        (Some(_), Fact::Failed { why: LookupError::NotFound, .. }) => {
+            // A removed tag does not mean that its image is gone: the digest decides.
+            match facts.image(image) {
+                Fact::Failed { why: LookupError::NotFound, .. } => marks.push(Badge::Gone),
+                Fact::Known { .. } => marks.push(Badge::TagRemoved),
+                _ => {}
+            }
+        }
+        _ => {}
+    }
+    if running_image_checks::base_is_old(image, facts) {
+        marks.push(Badge::BaseOld);
+    }
+    if digest_of(image).is_none() {
+        marks.push(Badge::ByTag);
+    }
+    marks
+}

@@ -1,0 +1,85 @@
+//! The banner: one line under the header for a problem that concerns everything on the screen.
+
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::NodeState;
+use pinnace_core::time::age;
+use pinnace_core::world::{ConnectionState, World};
+
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+
+/// A problem that concerns everything on the screen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Banner {
+    /// The problem, in one line.
+    pub text: String,
+    /// The recommended action.
+    pub hint: String,
+    /// The full cause.
+    pub cause: String,
+}
+
+/// The most managers that a hint names.
+const NAMED: usize = 2;
+
+/// Names the managers that were reachable when the swarm last answered, without the one that pinnace is connected to.
+fn other_managers(world: &World) -> String {
+    let others = world
+        .nodes
+        .values()
+        .filter(|node| node.is_reachable_manager() && node.state == NodeState::Ready && node.id != world.engine.node);
+    let mut names: Vec<String> = others.map(|node| clean(&node.hostname)).collect();
+    names.sort();
+    names.truncate(NAMED);
+    names.join(" or ")
+}
+
+/// Returns the most important problem of the cluster shown; in the list of all clusters, their headings have it.
+pub fn banner(model: &Model) -> Option<Banner> {
+    let is_in_headings = model.all_clusters && model.is_at_home();
+    if is_in_headings { None } else { problem(model, model.active) }
+}
+
+/// Returns the most important problem of a cluster: a lost connection, else managers that accept no changes, else an unreadable
+/// journal, else an unreachable registry that services run from, else slow answers.
+pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
+    let cluster = model.clusters.get(cluster)?;
+    if let ConnectionState::Lost { why, hint } = &cluster.world.link {
+        let old = match cluster.world.heard {
+            Some(at) => format!("data is {} old: ", age(model.now.since(at))),
+            None => String::new(),
+        };
+        let hint = match other_managers(&cluster.world) {
+            managers if managers.is_empty() => clean(hint),
+            managers => format!("try {managers}; {}", clean(hint)),
+        };
+        return Some(Banner { text: format!("{old}{}", clean(why)), hint, cause: clean(why) });
+    }
+    let degradation = cluster.world.degradation();
+    let limit = degradation.as_ref().map(|limit| Banner {
+        text: clean(&limit.describe(model.offset)),
+        hint: clean(&limit.hint()),
+        cause: clean(limit.cause()),
+    });
+    if degradation.is_some_and(|limit| limit.blocks_changes()) {
+        return limit;
+    }
+    if let Some(fault) = cluster.world.journal_fault() {
+        let text = format!("changes, pins and drift are not known: {}", clean(&fault.why));
+        return Some(Banner { text, hint: clean(&fault.hint), cause: clean(&fault.why) });
+    }
+    let missing: Vec<String> = cluster.world.unreadable().collect();
+    if !missing.is_empty() {
+        let text = format!("{}: this screen is incomplete", missing.join(", "));
+        let hint = "compare with `docker service ls` and `docker node ls`; a newer pinnace may understand them";
+        return Some(Banner { cause: text.clone(), text, hint: hint.to_owned() });
+    }
+    let Some((host, outage)) = cluster.recorder.registries.outage() else { return limit };
+    let earlier = if outage.is_least { " or earlier" } else { "" };
+    let since = outage.since.clock(model.offset);
+    Some(Banner {
+        text: format!("unreachable from here since {}{earlier}: {}", &since[..5], clean(host)),
+        hint: "restarts and deploys may hang; images pinned by digest start where they are cached".to_owned(),
+        cause: clean(&outage.why),
+    })
+}

@@ -1,0 +1,216 @@
+//! The changes that this console carries out or carried out, and the words for what a change does.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
+
+use pinnace_core::change::{ChangeEvent, Progress, image_at};
+use pinnace_core::logs::LogEntry;
+use pinnace_core::plan::{Plan, Unit, UnitObject};
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::Time;
+
+use crate::model::advance::ChangeAdvance;
+
+/// A change that this console carries out or carried out.
+#[derive(Clone, Debug)]
+pub struct LocalChange {
+    /// The plan that the change carries out.
+    pub plan: Box<Plan>,
+    /// The time at which the change was requested here.
+    pub since: Time,
+    /// The stage that the change has reached in this console.
+    pub stage: ChangeStage,
+    /// The state of each unit, the open question and the outcome, folded from the change's events.
+    pub progress: Progress,
+    /// The largest share of the work that was done at any time, in thousandths: what is shown never goes back.
+    pub reached: u64,
+    /// Set if the plan was not made from the draft of the group's pins, which then stays.
+    pub keeps_draft: bool,
+    /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
+    pub troubled_before: Option<BTreeSet<String>>,
+    /// The groups that were to follow this change and did not, with the reason.
+    pub not_applied: Option<String>,
+}
+
+impl LocalChange {
+    /// Creates a change that was requested just now.
+    pub(crate) fn new(plan: Box<Plan>, stage: ChangeStage, progress: Progress, now: Time) -> Self {
+        Self {
+            plan,
+            since: now,
+            stage,
+            progress,
+            reached: 0,
+            keeps_draft: false,
+            troubled_before: None,
+            not_applied: None,
+        }
+    }
+
+    /// Applies an event of the change.
+    pub(crate) fn apply(&mut self, event: &ChangeEvent) {
+        self.progress.apply(event);
+        self.reached =
+            self.reached.max(ChangeAdvance::of(&self.plan, &self.progress, (self.since, Duration::MAX)).share);
+    }
+
+    /// Returns the change's id in the journal, once it has one.
+    pub fn change(&self) -> Option<&str> {
+        match &self.stage {
+            ChangeStage::Claiming | ChangeStage::Refused { .. } => None,
+            ChangeStage::TakingOver { change }
+            | ChangeStage::Running { change, .. }
+            | ChangeStage::Over { change, .. } => Some(change),
+        }
+    }
+
+    /// Returns whether `id` identifies this change.
+    pub fn is(&self, id: &ChangeId) -> bool {
+        match id {
+            ChangeId::Plan(plan) => self.change().is_none() && self.plan.id == *plan,
+            ChangeId::Change(change) => self.change() == Some(change),
+        }
+    }
+
+    /// Returns whether the change was requested and has not started yet.
+    pub(crate) fn is_starting(&self) -> bool {
+        matches!(self.stage, ChangeStage::Claiming | ChangeStage::TakingOver { .. })
+    }
+
+    /// Returns whether this console is starting or running the change. A change that has its outcome only writes its log.
+    pub(crate) fn is_at_work(&self) -> bool {
+        self.is_starting() || (matches!(self.stage, ChangeStage::Running { .. }) && self.progress.ended.is_none())
+    }
+}
+
+/// The stage of a change in this console.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ChangeStage {
+    /// A requested change that is not in the journal yet, so it has no id.
+    Claiming,
+    /// An unfinished change that this console is about to take over.
+    TakingOver {
+        /// The change's id in the journal.
+        change: String,
+    },
+    /// A change that did not start: nothing was posted to the engine, and it has no id.
+    Refused {
+        /// The reason.
+        why: String,
+        /// The remedy, as a hint to the operator; may be empty.
+        hint: String,
+    },
+    /// A change that is running in this console.
+    Running {
+        /// The change's id in the journal.
+        change: String,
+        /// The stop that the operator requested.
+        stop: StopRequest,
+    },
+    /// A change that ended, or that this console gave up.
+    Over {
+        /// The change's id in the journal.
+        change: String,
+        /// The outcome in one line.
+        text: String,
+    },
+}
+
+/// The stop requested of a running change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopRequest {
+    /// No stop.
+    No,
+    /// A stop after the current unit.
+    AfterUnit,
+    /// A release of the change: this console gives it up, and another client can finish it.
+    Detached,
+}
+
+/// The identity of the change on a screen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ChangeId {
+    /// The plan's id, until the change has an id.
+    Plan(String),
+    /// The change's id in the journal.
+    Change(String),
+}
+
+/// Finds the newest change of this console with this identity.
+pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeId) -> Option<&'a LocalChange> {
+    changes.iter().rev().find(|change| change.is(id))
+}
+
+/// Returns what a unit changes, before and after, in full: its image or another value.
+pub(crate) fn in_full(unit: &Unit) -> (String, String) {
+    unit.value_edit().unwrap_or_else(|| (clean(&unit.from.image), clean(&unit.to.image)))
+}
+
+/// Returns whether what a unit changes needs little room, so that more of its name can be shown: a value, or an image that
+/// stays.
+pub(crate) fn has_short_edit(unit: &Unit) -> bool {
+    unit.value_edit().is_some() || unit.from.image == unit.to.image
+}
+
+/// Describes the target images of a plan in a few words.
+pub fn target(plan: &Plan) -> String {
+    let mut active = plan.active().map(|(_, unit)| unit);
+    let Some(first) = active.next() else { return "pins only".to_owned() };
+    if first.object == UnitObject::Node {
+        return plan.describe_nodes();
+    }
+    if let Some((_, to)) = first.value_edit() {
+        let others = active.count();
+        let more = if others == 0 { String::new() } else { format!(" and {others} more") };
+        return format!("{} to {to}{more}", clean(&first.member));
+    }
+    let same = active.all(|unit| unit.to.image == first.to.image);
+    let more = if same { "" } else { " and others" };
+    format!("{}{}{more}", plan.image_verb(), image_at(&first.to.image))
+}
+
+/// The choice to pause a change after each unit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PauseMode {
+    /// A pause after each unit, with a question to the operator.
+    On,
+    /// No pauses.
+    Off,
+}
+
+/// The last lines of the task that failed first, as far as they were read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FailedTaskLog {
+    /// The index of the task's unit.
+    pub unit: usize,
+    /// The id of the task.
+    pub task: String,
+    /// The slot and the node of the task.
+    pub name: String,
+    /// The engine's error of the task.
+    pub error: String,
+    /// Set if no other task of the unit failed before: the engine forgets tasks, the oldest first.
+    pub is_first: bool,
+    /// The last lines, or the reason why they cannot be read; `None` while they are read.
+    pub lines: Option<Result<Vec<LogEntry>, String>>,
+}
+
+/// The most logs that are kept of a cluster's failed tasks.
+const MOST: usize = 20;
+
+/// The logs that were read of failed tasks, with the change of each, the newest last. The engine deletes old tasks, and their
+/// logs with them.
+#[derive(Clone, Debug, Default)]
+pub struct FailedTaskLogs(VecDeque<(ChangeId, FailedTaskLog)>);
+
+impl FailedTaskLogs {
+    pub(crate) fn keep(&mut self, change: &ChangeId, log: &FailedTaskLog) {
+        self.0.retain(|(of, known)| of != change || known.unit != log.unit);
+        self.0.push_back((change.clone(), log.clone()));
+        self.0.drain(..self.0.len().saturating_sub(MOST));
+    }
+
+    pub(crate) fn find(&self, change: &ChangeId, unit: usize) -> Option<&FailedTaskLog> {
+        self.0.iter().find(|(of, log)| of == change && log.unit == unit).map(|(_, log)| log)
+    }
+}

@@ -1,0 +1,47 @@
+//! The permanent fix for the selection: what to put into a stack file or a database's spec.
+
+use pinnace_core::export::PermanentFix;
+use pinnace_core::plan::{Plan, PlanKind};
+use pinnace_core::swarm::GroupKind;
+use pinnace_core::{export, pins};
+
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::model::selection::{FixSource, Selection};
+use crate::model::unavailable::Unavailable;
+
+fn can_keep(plan: &Plan) -> bool {
+    // No file describes a swarm's nodes, and the spec of a database has no number of replicas.
+    if plan.group.kind == GroupKind::Nodes || (plan.kind == PlanKind::Scale && plan.group.kind == GroupKind::Database) {
+        return false;
+    }
+    plan.pins_after.is_some() || plan.active().next().is_some()
+}
+
+/// Checks whether a permanent fix exists. The check is cheap and so approximate, because the footer repeats it for each frame.
+pub(crate) fn check(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
+    let is_there = match selection.fix.clone()? {
+        FixSource::InForce => in_force(model, selection)?.is_some(),
+        FixSource::Edited { doc, in_force } => !doc.pins.is_empty() || !in_force.pins.is_empty(),
+        FixSource::Plan(plan) => can_keep(plan),
+    };
+    if is_there { Ok(()) } else { Err(Unavailable::NoPins) }
+}
+
+/// Builds the fix for the selection.
+pub(crate) fn build(model: &Model, selection: &Selection<'_>) -> Result<PermanentFix, Unavailable> {
+    let ClusterState { world, facts, .. } = &model.clusters[selection.cluster];
+    let fix = match selection.fix.clone()? {
+        FixSource::InForce => {
+            let doc = pins::read(in_force(model, selection)?.unwrap_or_default());
+            export::of_pins(selection.group()?, &doc, &doc, world, facts)
+        }
+        FixSource::Edited { doc, in_force } => export::of_pins(selection.group()?, doc, in_force, world, facts),
+        FixSource::Plan(plan) => export::of_plan(plan, world, facts),
+    };
+    fix.ok_or(Unavailable::NoPins)
+}
+
+fn in_force<'a>(model: &'a Model, selection: &Selection<'_>) -> Result<Option<&'a str>, Unavailable> {
+    model.clusters[selection.cluster].world.history(selection.group()?).pins().map_err(|_| Unavailable::Reading)
+}

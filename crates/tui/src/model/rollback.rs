@@ -1,0 +1,136 @@
+//! The rollback target of the selected service, shown in the footer before `R` is pressed.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use pinnace_core::history::{
+    CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, undoes_rollback, way_back,
+};
+use pinnace_core::image::{digest_of, short};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::time::{Time, age};
+
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::selection::Selection;
+
+/// The target of a rollback of the selected service, as the footer shows it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RollbackTargetSummary {
+    /// The image, shortened.
+    pub image: String,
+    /// The digest, shortened; none if the reference has none.
+    pub digest: Option<String>,
+    /// Set if a rollback replaced the image: the key takes that rollback back.
+    pub undoes_rollback: bool,
+    /// Set if it may be another tag of the build that the service has: a plan looks their digests up.
+    pub may_be_present: bool,
+    /// When another image replaced it, or when its task ended if only an old task shows it.
+    pub note: String,
+}
+
+/// The rollback of the selected service. It is kept: the footer and the availability of several
+/// actions need it.
+#[derive(Clone, Debug)]
+pub struct SelectedRollback {
+    cluster: ClusterId,
+    service: String,
+    /// The time of the search.
+    pub(crate) at: Time,
+    /// The result of the search.
+    pub(crate) search: TargetSearch,
+    /// Set if the service has no rollback target of its own and other images to choose from: none is proven to have run, or the
+    /// last change already rolled back.
+    pub(crate) is_choice: bool,
+    /// Set if the service has not run well since an edit of more than its image.
+    pub(crate) has_other_edit: bool,
+    pub(crate) summary: Option<RollbackTargetSummary>,
+}
+
+fn search(
+    model: &Model,
+    cluster: ClusterId,
+    (one, group, service): (&ClusterState, GroupKey, &Service),
+) -> SelectedRollback {
+    let search = way_back(&one.world, &one.facts, &group, service);
+    let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
+    let summary = match &search {
+        TargetSearch::Found(target) => Some(summary(model.now, (one, &group, service), target)),
+        _ => None,
+    };
+    let has_other_edit = one.world.other_edit(service).is_some();
+    SelectedRollback {
+        cluster,
+        service: service.id.clone(),
+        at: model.now,
+        is_choice: has_none && !has_other_edit && had_others(&one.world, &group, service, model.now),
+        has_other_edit,
+        search,
+        summary,
+    }
+}
+
+fn summary(
+    now: Time,
+    (one, group, service): (&ClusterState, &GroupKey, &Service),
+    way: &RollbackTarget,
+) -> RollbackTargetSummary {
+    let world = &one.world;
+    let source = match way.source {
+        CandidateSource::OldTask => "from an old task",
+        _ => "",
+    };
+    let past = evidence(world, group, service, &way.places.image);
+    let ago = match way.at {
+        _ if past.in_sibling => "runs in another db node".to_owned(),
+        // The task itself tells when it ended; a change only tells when its image replaced this one.
+        Some(at) if way.source == CandidateSource::OldTask => format!("ran until {} ago", age(now.since(at))),
+        Some(at) => format!("replaced {} ago", age(now.since(at))),
+        None => String::new(),
+    };
+    let note = [ago.as_str(), source].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
+    RollbackTargetSummary {
+        image: short(&way.places.image),
+        digest: digest_of(&way.places.image).map(|digest| digest.short().to_owned()),
+        undoes_rollback: undoes_rollback(world, group, service, &way.places.image),
+        may_be_present: way.may_be_present_build(world, &one.facts, group, service),
+        note,
+    }
+}
+
+/// Returns the rollback of the selected service; `None` if no service is selected.
+pub(crate) fn selected_rollback<'a>(model: &'a Model, selection: &Selection<'_>) -> Option<Cow<'a, SelectedRollback>> {
+    let (cluster, selected) = (selection.cluster, selected_service(model, selection)?);
+    let known = model.rollback.as_ref().filter(|known| known.cluster == cluster && known.service == selected.2.id);
+    // The selection can move before the message that moved it is done.
+    Some(known.map_or_else(|| Cow::Owned(search(model, cluster, selected)), Cow::Borrowed))
+}
+
+/// Returns whether the selected service has only other images to choose from.
+pub(crate) fn is_choice(model: &Model, selection: &Selection<'_>) -> bool {
+    selected_rollback(model, selection).is_some_and(|rollback| rollback.is_choice)
+}
+
+/// Returns the rollback target of the selected service, once it is known.
+pub(crate) fn target_summary(model: &Model, selection: &Selection<'_>) -> Option<RollbackTargetSummary> {
+    selected_rollback(model, selection)?.summary.clone()
+}
+
+/// Returns the queries that must be answered before the target is known.
+pub(crate) fn target_queries(model: &Model) -> BTreeSet<FactQuery> {
+    match &model.rollback {
+        Some(SelectedRollback { search: TargetSearch::Needs(wants), .. }) => wants.clone(),
+        _ => BTreeSet::new(),
+    }
+}
+
+/// Returns the service that a rollback here is about, with its cluster and its group.
+pub(crate) fn selected_service<'a>(
+    model: &'a Model,
+    selection: &Selection<'_>,
+) -> Option<(&'a ClusterState, GroupKey, &'a Service)> {
+    let one = model.clusters.get(selection.cluster).filter(|_| !selection.rolls_back_nodes)?;
+    let service = one.world.services.get(selection.service_id().ok()?)?;
+    Some((one, GroupKey::of(service), service))
+}

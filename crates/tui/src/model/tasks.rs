@@ -1,0 +1,91 @@
+//! The tasks of a service: their order, their hosts, and their errors.
+
+use std::sync::Arc;
+
+use pinnace_core::image::ImageRef;
+use pinnace_core::registry::{Fact, Facts, LookupError};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Task, TaskState, is_about_image};
+use pinnace_core::world::World;
+
+/// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
+pub(crate) fn by_slot<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
+    let tasks = world.tasks(service);
+    order(world, service).iter().filter_map(|at| tasks.get(*at)).collect()
+}
+
+/// Returns the places of a service's tasks in the world's list, in the order of [`by_slot`].
+pub(crate) fn order(world: &World, service: &str) -> Arc<[usize]> {
+    let tasks = world.tasks(service);
+    let mut order: Vec<usize> = (0..tasks.len()).collect();
+    order.sort_by_cached_key(|at| {
+        let task = &tasks[*at];
+        (place(world, task), std::cmp::Reverse((task.created, task.since)))
+    });
+    order.into()
+}
+
+/// Sorts a service's tasks by time, the newest first.
+pub fn newest_first<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
+    let mut tasks: Vec<_> = world.tasks(service).iter().collect();
+    tasks.sort_by_key(|task| std::cmp::Reverse((task.since.max(task.created), task.created)));
+    tasks
+}
+
+/// Returns the sort key of a task: its slot, or the node for a task of a global service.
+pub fn place(world: &World, task: &Task) -> (u64, Option<String>) {
+    match task.slot {
+        Some(slot) => (slot, None),
+        None => (0, Some(host(world, task))),
+    }
+}
+
+/// Returns the host name of a task's node, or the node's id if the node is unknown; empty without a node.
+pub fn host(world: &World, task: &Task) -> String {
+    let Some(id) = &task.node else { return String::new() };
+    world.nodes.get(id).map_or_else(|| clean(id), |node| clean(&node.hostname))
+}
+
+/// Returns whether a task failed, or should run and reports an error.
+pub(crate) fn is_bad(task: &Task) -> bool {
+    task.state.is_failure() || (!task.error.is_empty() && task.desired == TaskState::Running)
+}
+
+/// Returns an error without the image reference, which the row shows already.
+pub(crate) fn short_error(text: &str, image: &str) -> String {
+    let text = clean(text);
+    let bare = image.split('@').next().unwrap_or(image);
+    let cut = [image, bare].iter().filter(|name| name.contains(['/', ':'])).find_map(|name| {
+        let (before, after) = text.split_once(*name)?;
+        let before = before.trim_end_matches([':', ' ', '"']);
+        let after = after.trim_start_matches([':', '"']);
+        Some(format!("{before}{after}"))
+    });
+    cut.filter(|text| text.len() > 5).unwrap_or(text)
+}
+
+/// Explains by the registry's answer why a node could not get an image; `None` for other errors, and until the
+/// registry is asked.
+pub fn cause(facts: &Facts, error: &str, image: &str) -> Option<String> {
+    if !is_about_image(error) {
+        return None;
+    }
+    let host = ImageRef::parse(image).map(|image| image.host).unwrap_or_default();
+    match facts.image(image) {
+        Fact::Unknown => None,
+        Fact::Pending => Some(format!("asking {host} …")),
+        Fact::Known { .. } => Some(format!(
+            "{host} has it, but the node could not pull it: check the service's credentials and the node's network"
+        )),
+        Fact::Failed { why, .. } => Some(match why {
+            LookupError::NotFound => format!("{}, so no node can pull it", why.sentence(&host, "such image")),
+            LookupError::Unreachable(_) => format!("not known: {host} does not answer this machine"),
+            _ => clean(&why.sentence(&host, "such image")),
+        }),
+    }
+}
+
+/// Returns whether a task has ended, or is to end.
+pub(crate) fn is_past(task: &Task) -> bool {
+    task.state.is_over() || task.desired > TaskState::Complete
+}

@@ -1,0 +1,29 @@
+//! The part of the history that a list shows.
+
+use pinnace_core::history::{TimelineEntry, incident_timeline, timeline};
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+
+/// The range of changes to list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HistoryScope {
+    /// All changes of the cluster.
+    All,
+    /// All that happened in the cluster: also services in trouble and registries that did not answer.
+    Everything,
+    /// The changes of a group.
+    Group(GroupKey),
+    /// The changes of a group that edited this service, by name.
+    Service(GroupKey, String),
+}
+
+/// Returns the changes and events of a span, newest first.
+pub fn entries<'a>(world: &'a World, span: &HistoryScope) -> Vec<TimelineEntry<'a>> {
+    match span {
+        HistoryScope::All => timeline(world, None),
+        HistoryScope::Everything => incident_timeline(world, None),
+        HistoryScope::Group(group) => timeline(world, Some((group, &Scope::Group))),
+        HistoryScope::Service(group, service) => timeline(world, Some((group, &Scope::Service(service.clone())))),
+    }
+}

@@ -1,0 +1,123 @@
+//! What a screen hands to a dialog: a text to show, a question to ask, the purpose of an input line, the pins to choose an image for.
+
+use pinnace_core::change::OperatorCommand;
+use pinnace_core::pins::PinScope;
+use pinnace_core::swarm::GroupKey;
+
+use crate::action::Action;
+use crate::model::clusters::ClusterId;
+
+/// A text in full, in a window.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TextDialog {
+    /// The title of the window.
+    pub title: String,
+    /// The lines of the text, before wrapping.
+    pub lines: Vec<String>,
+    /// The first line shown, counted after wrapping.
+    pub top: usize,
+}
+
+/// The purpose of an input line.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FooterInputPurpose {
+    /// The filter of the rows.
+    Filter,
+    /// The operator's reason for applying a plan.
+    Reason,
+    /// The reason that this action needs on a protected cluster; the cluster's name is asked for after it.
+    ReasonFor(ActionToConfirm),
+    /// The name of a protected cluster, typed to confirm this action there.
+    ClusterName(ActionToConfirm),
+    /// The number of replicas to plan.
+    Replicas,
+    /// The text that the shown lines of a log must have.
+    LogFilter,
+    /// The text to search in a log.
+    LogSearch,
+    /// The time from which a log is read.
+    LogSince,
+}
+
+impl FooterInputPurpose {
+    pub(crate) fn is_reason(self) -> bool {
+        matches!(self, Self::Reason | Self::ReasonFor(_))
+    }
+
+    /// Returns whether the text is used only once it is entered, and not while it is typed.
+    pub(crate) fn counts_once_complete(self) -> bool {
+        matches!(self, Self::Replicas | Self::LogSince | Self::ClusterName(_))
+    }
+
+    /// Returns the label before the line, and a hint for typing it.
+    pub(crate) fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v"),
+            Self::Reason => ("reason ", "shown in the history; press enter to keep it"),
+            Self::ReasonFor(_) => ("reason ", "protected: type why, and press enter to continue"),
+            // The footer's hint names the cluster.
+            Self::ClusterName(_) => ("cluster ", ""),
+            Self::Replicas => ("replicas ", "a number, +N or -N, then enter; 0 stops the service"),
+            Self::LogFilter => {
+                ("only lines with ", "a ! before the text hides them instead; lines marked ! are from stderr")
+            }
+            Self::LogSearch => ("search ", "press enter, then n and N for the next and the previous match"),
+            Self::LogSince => ("since ", "5m, 2h30m or 03:10; empty for the last lines"),
+        }
+    }
+}
+
+/// A question that must be confirmed before an action.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Confirmation {
+    /// The action to confirm.
+    pub what: ActionToConfirm,
+    /// The question, shown as the window's title.
+    pub title: String,
+    /// The lines of explanation.
+    pub lines: Vec<String>,
+}
+
+/// The action that a question confirms.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ActionToConfirm {
+    /// Ending the console.
+    Quit,
+    /// Applying the plan.
+    Apply,
+    /// Sending this order to a change.
+    OperatorCommand(OperatorCommand),
+}
+
+impl ActionToConfirm {
+    /// Returns whether an action means yes: the general one, or the order that is asked about.
+    pub(crate) fn is_confirmed_by(self, action: Action) -> bool {
+        let order = match self {
+            Self::OperatorCommand(OperatorCommand::Continue) => Some(Action::ResumeContinue),
+            Self::OperatorCommand(OperatorCommand::RollBack) => Some(Action::ResumeRollBack),
+            Self::OperatorCommand(OperatorCommand::KeepAsIs) => Some(Action::ResumeKeep),
+            _ => None,
+        };
+        action == Action::Open || Some(action) == order
+    }
+
+    /// Returns the label of the key that means yes: what it does.
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Quit => "quit",
+            Self::Apply => Action::Apply.label(),
+            Self::OperatorCommand(OperatorCommand::Continue) => Action::ContinuePastFailure.label(),
+            Self::OperatorCommand(OperatorCommand::RollBack) => Action::Rollback.label(),
+            Self::OperatorCommand(OperatorCommand::KeepAsIs) => Action::ResumeKeep.label(),
+            Self::OperatorCommand(_) => "confirm",
+        }
+    }
+}
+
+/// A pin that gets the chosen image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PinTarget {
+    pub cluster: ClusterId,
+    pub group: GroupKey,
+    pub key: PinScope,
+}

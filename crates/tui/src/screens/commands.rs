@@ -1,0 +1,340 @@
+//! What the actions on the selection mean, on whichever screen it was made.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::history::{TargetSearch, TimelineEntry};
+use pinnace_core::journal::ChangeEntry;
+use pinnace_core::pins;
+use pinnace_core::pins::{PinScope, key_for};
+use pinnace_core::placement_diagnosis::waits_for_placement;
+use pinnace_core::plan::{
+    DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, forbids_scaling,
+};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, member_of};
+use pinnace_core::world::World;
+
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::clusters::{ClusterId, open_in};
+use crate::model::rollback::{is_choice, selected_rollback, selected_service, target_summary};
+use crate::model::selection::{SelectedReplicas, Selection};
+use crate::model::timeline::HistoryScope;
+use crate::model::unavailable::Unavailable;
+use crate::prompts::{FooterInputPurpose, PinTarget};
+use crate::screens::{Destination, Intent, LogSubject, Resolution};
+use crate::widgets::width::middle;
+
+/// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
+/// opens that change, whose screen has the same key.
+pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope): (GroupKey, Scope)) -> Resolution {
+    let cluster = selection.cluster;
+    if let Some(change) = open_change(model, cluster, &group) {
+        return Ok(change);
+    }
+    if group.kind == GroupKind::Nodes {
+        undo_on_node(&model.clusters[cluster].world, selection.node.as_deref())?;
+    } else if matches!(scope, Scope::Service(_)) {
+        let (one, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
+        let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
+        match &rollback.search {
+            _ if rollback.is_choice => return open_candidates(selection),
+            // The plan names the edit, and how to undo it.
+            _ if rollback.has_other_edit => {}
+            TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
+                if was_scaled_last(&one.world, &group, service) =>
+            {
+                let why =
+                    "the last change set the number of tasks, and no older image is known; press `h`, then `R` there";
+                return Err(Unavailable::Obstacle(why.to_owned()));
+            }
+            TargetSearch::NoneKnown => return Err(Unavailable::NoRollbackTarget),
+            TargetSearch::AlreadyRolledBack(change) => return Err(Unavailable::AlreadyRolledBack(change.clone())),
+            TargetSearch::Found(_) | TargetSearch::Needs(_) => {}
+        }
+    }
+    Ok(Intent::plan(cluster, Goal::Back { group, scope, to: None }))
+}
+
+/// Resolves the rollback to the state before the selected change; returns the change with it.
+pub(crate) fn undo_change<'a>(
+    model: &'a Model,
+    selection: &Selection<'_>,
+) -> Result<(&'a ChangeEntry, Intent), Unavailable> {
+    let cluster = selection.cluster;
+    let change = selection.change.clone().ok_or(Unavailable::NoRow)?;
+    let group = selection.group.clone().ok_or(Unavailable::NotHere)?;
+    let world = model.clusters.get(cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let entry = world.history(&group).newest_first().find(|entry| entry.slot.change == change);
+    let entry = entry.ok_or(Unavailable::NoRow)?;
+    if !entry.slot.labels.state.is_terminal() {
+        return Err(Unavailable::Unfinished);
+    }
+    if entry.record.as_ref().is_some_and(|record| record.plan.removes_nodes()) {
+        return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
+    }
+
+    let to = Some(RollbackChoice::Change(change));
+    Ok((entry, Intent::plan(cluster, Goal::Back { group, scope: Scope::Group, to })))
+}
+
+/// Opens the running or unfinished change of a group; `None` if it has none.
+pub(crate) fn open_change(model: &Model, cluster: ClusterId, group: &GroupKey) -> Option<Intent> {
+    let id = open_in(&model.clusters[cluster], group)?;
+    Some(Intent::Open(Destination::Change { cluster, group: group.clone(), id }))
+}
+
+/// Opens the history of the selected service, else of the selected group.
+pub(crate) fn open_history(model: &Model, selection: &Selection<'_>) -> Intent {
+    let scope = match (selection.group.clone(), &selection.service) {
+        (Some(group), Some(service)) => HistoryScope::Service(group, service.name.clone()),
+        (Some(group), None) => HistoryScope::Group(group),
+        (None, _) => HistoryScope::All,
+    };
+    Intent::history(model.active, scope)
+}
+
+/// Opens the selected service.
+pub(crate) fn open_service(selection: &Selection<'_>) -> Resolution {
+    let (id, name) = (selection.service_id()?.to_owned(), selection.service()?.name.clone());
+    Ok(Intent::Open(Destination::Service { cluster: selection.cluster, id, name, group: selection.group()?.clone() }))
+}
+
+pub(crate) fn open_candidates(selection: &Selection<'_>) -> Resolution {
+    Ok(Intent::Open(Destination::Candidates {
+        cluster: selection.cluster,
+        service: selection.service_id()?.to_owned(),
+    }))
+}
+
+pub(crate) fn open_pins(model: &Model, selection: &Selection<'_>) -> Resolution {
+    let (group, _) = with_members(model, selection)?;
+    let service = selection.service.as_ref().map(|service| service.name.clone());
+    Ok(Intent::Open(Destination::Pins { cluster: selection.cluster, group, service }))
+}
+
+pub(crate) fn open_logs(model: &Model, selection: &Selection<'_>) -> Resolution {
+    let subject = log_subject(model, selection)?;
+    Ok(Intent::Open(Destination::Logs { cluster: selection.cluster, subject, task: selection.task.clone() }))
+}
+
+/// Returns the services whose logs the selection means.
+fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, Unavailable> {
+    let world = model.clusters.get(selection.cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let (name, group) = match (&selection.service, &selection.group, &selection.scope) {
+        (None, Some(group), Some(Scope::Group)) if group.kind != GroupKind::Nodes => (group.name.clone(), group),
+        _ => {
+            let id = selection.service_id()?.to_owned();
+            let service = world.services.get(&id).ok_or(Unavailable::Gone)?;
+            let (group, name) = (GroupKey::of(service), service.name.clone());
+            return Ok(LogSubject { group, services: vec![id], name, is_group: false });
+        }
+    };
+    let mut services: Vec<_> = world.members(group).collect();
+    // There are not streams for any number of services: those in trouble are read first.
+    services.sort_by_key(|service| !world.state(&service.id).is_trouble());
+    let services: Vec<String> = services.into_iter().map(|service| service.id.clone()).collect();
+    if services.is_empty() {
+        return Err(Unavailable::Gone);
+    }
+    let is_group = services.len() > 1;
+    Ok(LogSubject { group: group.clone(), services, name, is_group })
+}
+
+pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
+    if selection.service.is_some() {
+        // A service that was made anew with the same name is another one.
+        selection.service_id()?;
+    }
+    let (group, scope) = with_members(model, selection)?;
+    Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same }))
+}
+
+/// Returns the group and the part of it that a plan would be made for, if it has services.
+fn with_members(model: &Model, selection: &Selection<'_>) -> Result<(GroupKey, Scope), Unavailable> {
+    let (group, scope) = selection.planned()?;
+    if group.kind == GroupKind::Nodes {
+        return Err(selection.missing.clone());
+    }
+    let has_any = model.clusters[selection.cluster].world.members(&group).next().is_some();
+    if has_any { Ok((group, scope)) } else { Err(Unavailable::Gone) }
+}
+
+/// Resolves the drift of the selected service or group.
+pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResolution) -> Resolution {
+    let (group, scope) = selection.planned()?;
+    let history = model.clusters[selection.cluster].world.history(&group);
+    if history.unfinished().is_some() {
+        return Err(Unavailable::Unfinished);
+    }
+    history.pins().map_err(|_| Unavailable::Reading)?;
+    if due_images(model, selection).is_empty() {
+        return Err(Unavailable::NoDrift);
+    }
+    Ok(Intent::plan(selection.cluster, Goal::Drift { group, scope, how }))
+}
+
+/// Returns the images that the pins in force demand of the selected services which have others.
+pub(crate) fn due_images<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
+    let Ok((group, scope)) = selection.planned() else { return BTreeSet::new() };
+    let one = &model.clusters[selection.cluster];
+    let due = |service: &Service| one.drifted.get(&service.id).map(String::as_str);
+    one.world.members(&group).filter(|service| scope.holds(service)).filter_map(due).collect()
+}
+
+/// A service that can be scaled, with its number of replicas: in a plan that sets it, the planned one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScalableService {
+    pub cluster: ClusterId,
+    pub group: GroupKey,
+    pub name: String,
+    pub replicas: u64,
+}
+
+/// Returns the service that the keys for scaling act on; an error if it has no number of replicas.
+pub(crate) fn scalable(model: &Model, selection: &Selection<'_>) -> Result<ScalableService, Unavailable> {
+    let cluster = selection.cluster;
+    let service = model.clusters[cluster].world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
+    let replicas = match (selection.replicas, &service.mode) {
+        (SelectedReplicas::Fixed, _) => return Err(Unavailable::NoScaling),
+        (SelectedReplicas::Planned(Some(planned)), ServiceMode::Replicated(_)) => planned,
+        (_, ServiceMode::Replicated(now)) => *now,
+        _ => return Err(Unavailable::Obstacle(forbids_scaling(service).unwrap_or("it cannot be scaled").to_owned())),
+    };
+    Ok(ScalableService { cluster, group: GroupKey::of(service), name: service.name.clone(), replicas })
+}
+
+/// Plans one replica more or fewer, or opens the line for a number.
+pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
+    let service = scalable(model, selection)?;
+    let target = match (action, service.replicas) {
+        (Action::ScaleUp, 0) if selection.replicas == SelectedReplicas::Present => ReplicaTarget::Start,
+        (Action::ScaleUp, now) => ReplicaTarget::Count(now.saturating_add(1)),
+        (Action::ScaleDown, 0) => return Err(Unavailable::Obstacle("the service is stopped already".to_owned())),
+        (Action::ScaleDown, now) => ReplicaTarget::Count(now - 1),
+        _ => return Ok(Intent::Prompt { what: FooterInputPurpose::Replicas, before: None }),
+    };
+    Ok(Intent::Scale(service, target))
+}
+
+/// Lists the images for the selected service, or for all services of the selected database.
+pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution {
+    let cluster = selection.cluster;
+    let world = model.clusters.get(cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    if !world.knows_journal() {
+        return Err(Unavailable::Reading);
+    }
+    let group = selection.group()?.clone();
+    if selection.service.is_none() && group.kind == GroupKind::Database {
+        let name = group.name.clone();
+        world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
+        return Ok(Intent::PickImage { targets: vec![PinTarget { cluster, group, key: PinScope::Group }], name });
+    }
+    let service = world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
+    Ok(Intent::PickImage { targets: vec![pin_of(model, cluster, group, service)?], name: member_of(service) })
+}
+
+/// Returns the node under the cursor, else the drained or paused node that the selected service would run on if it were active: the
+/// one that the diagnosis of its placement names, else one that its tasks left.
+pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> Result<&'a Node, Unavailable> {
+    let world = &model.clusters[selection.cluster].world;
+    if let Some(id) = &selection.node {
+        return world.nodes.get(id).ok_or(Unavailable::NoNode);
+    }
+    let service = selection.service_id().map_err(|_| Unavailable::NoNode)?;
+    let left = world.health(service).into_iter().flat_map(|health| &health.left);
+    let mut nodes = selection.lacking_node.iter().chain(left).filter_map(|id| world.nodes.get(id));
+    nodes
+        .find(|node| node.state == NodeState::Ready && node.availability != Availability::Active)
+        .ok_or(Unavailable::NoNode)
+}
+
+/// Returns the labels that the keys have on the row or the screen of a service.
+pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
+    match action {
+        Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
+        // It stands behind the key that rolls back to its target, and reads on from there.
+        Action::Candidates => target_summary(model, selection).map(|_| "to another".to_owned()),
+        Action::NodeActions => Some(format!("activate {} …", clean(&selected_node(model, selection).ok()?.hostname))),
+        _ => None,
+    }
+}
+
+/// Names the change of nodes that the rollback key undoes: `undo drain wrk-3`.
+pub(crate) fn undone_node_change(model: &Model, selection: &Selection<'_>) -> String {
+    let one = model.clusters.get(selection.cluster);
+    let newest = one.and_then(|one| one.world.history(&GroupKey::nodes()).newest_ended());
+    let what = newest.map_or("node change".to_owned(), |entry| TimelineEntry::Change(entry).describe());
+    format!("undo {}", middle(&what, if model.size.width < 100 { 14 } else { 30 }))
+}
+
+/// Checks whether a task of the selected service waits for a node.
+pub(crate) fn check_pending(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
+    let is_pending = waits_for_placement(&model.clusters[selection.cluster].world, selection.service_id()?);
+    if is_pending { Ok(()) } else { Err(Unavailable::NothingPending) }
+}
+
+/// Returns whether the selected service has no other trouble than its place: its node takes no tasks, or no node has room for it.
+/// Another image does not help then.
+pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
+    let world = model.clusters.get(selection.cluster).map(|one| &one.world);
+    let Some(health) = world.zip(selection.service_id().ok()).and_then(|(world, id)| world.health(id)) else {
+        return false;
+    };
+    let waits = health.waits.as_deref();
+    let has_error = health.error.as_ref().is_some_and(|error| Some(error.text.as_str()) != waits);
+    let has_no_node = |text: &str| text.starts_with("no suitable node") && !text.contains("unsupported platform");
+    !has_error && (!health.left.is_empty() || waits.is_some_and(has_no_node))
+}
+
+/// Returns whether the newest change of a service's group set the number of its tasks.
+fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
+    let plan = world.history(group).newest_ended().and_then(|entry| entry.record.as_ref()).map(|record| &record.plan);
+    let scaled = |plan: &Plan| plan.units.iter().any(|unit| unit.service_id == service.id && unit.replicas().is_some());
+    plan.is_some_and(scaled)
+}
+
+/// The reason why the removal of a node has no way back.
+pub(crate) const NO_RETURN: &str = "a removed node does not come back: its machine has to join the swarm again";
+
+/// Checks whether the last change of nodes can be taken back from this node: only if it is about it.
+fn undo_on_node(world: &World, node: Option<&str>) -> Result<(), Unavailable> {
+    let newest = world.history(&GroupKey::nodes()).newest_ended();
+    let newest =
+        newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be taken back".into()))?;
+    let plan = &newest.record.as_ref().ok_or(Unavailable::Reading)?.plan;
+    if plan.removes_nodes() {
+        return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
+    }
+    let history = world.history(&GroupKey::nodes());
+    let mut ended = history.newest_first().filter(|entry| entry.slot.labels.state.is_terminal());
+    let before = ended.find(|entry| entry.slot.seq < newest.slot.seq).and_then(|entry| entry.record.as_ref());
+    if newest.left_nothing() || before.is_some_and(|before| plan.takes_back(&before.plan)) {
+        let why = "the last change of nodes was taken back already; press `h` to take back an older one";
+        return Err(Unavailable::Obstacle(why.to_owned()));
+    }
+    if node.is_none_or(|id| plan.units.iter().any(|unit| unit.service_id == id)) {
+        return Ok(());
+    }
+    let what = TimelineEntry::Change(newest).describe();
+    Err(Unavailable::Obstacle(format!(
+        "the last change of nodes was of another one: {what}; press `h` to take back an older one"
+    )))
+}
+
+/// Returns the pin that an image for this service alone would get.
+pub(crate) fn pin_of(
+    model: &Model,
+    cluster: ClusterId,
+    group: GroupKey,
+    service: &Service,
+) -> Result<PinTarget, Unavailable> {
+    let world = &model.clusters[cluster].world;
+    let in_force = world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
+    // A pin of this service alone is replaced: one of another kind might be shadowed by it.
+    let doc = pins::read(in_force.unwrap_or_default());
+    let own =
+        doc.covering(&group, service).into_iter().map(|(key, _)| key).find(|key| **key != PinScope::Group).cloned();
+    let key = own.or_else(|| key_for(world, &group, &member_of(service))).ok_or(Unavailable::Gone)?;
+    Ok(PinTarget { cluster, group, key })
+}

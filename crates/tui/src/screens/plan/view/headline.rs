@@ -1,0 +1,265 @@
+//! The lines above a plan, and above each group of several: effect, options and staleness.
+
+use pinnace_core::admission::Freshness;
+use pinnace_core::change::image_at;
+use pinnace_core::finding::Guess;
+use pinnace_core::plan::{CredentialOrigin, Plan, plural};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::age;
+use pinnace_core::world::ConnectionState;
+use ratatui::text::Line;
+
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::model::changes::PauseMode;
+use crate::model::clusters::ClusterId;
+use crate::screens::plan::view::PlanView;
+use crate::screens::plan::{AcknowledgementState, PlanState, headline};
+use crate::widgets::line_builder::LineBuilder;
+use crate::widgets::width::end;
+use crate::wrap::width;
+
+impl PlanView<'_> {
+    /// Builds the two lines above the list.
+    pub(crate) fn heading(&self) -> [Line<'static>; 2] {
+        let has_others = self.screen.has_others();
+        let title = if has_others { self.groups_title() } else { self.title() };
+        let headline = self.silent_cluster();
+        [title, headline.unwrap_or_else(|| if has_others { self.groups_headline() } else { self.headline() })]
+    }
+
+    /// Builds the line that names a cluster of the plans that does not answer: no other obstacle matters then.
+    fn silent_cluster(&self) -> Option<Line<'static>> {
+        // Beside others that can be applied, a plan that is left out needs no cluster.
+        let has_work = !self.screen.each().all(PlanState::is_left_out);
+        let plans = self.screen.each().filter(|plan| !(has_work && plan.is_left_out()));
+        let mut clusters = plans.map(|plan| &self.model.clusters[plan.cluster]);
+        let name = clean(clusters.find(|one| matches!(one.world.link, ConnectionState::Lost { .. }))?.title());
+        let mut pen = self.pen();
+        pen.gap(1).put(StyleRole::Waiting, &format!("cluster {name} does not answer; nothing can be applied now"));
+        Some(pen.line())
+    }
+
+    /// Builds the title line of several plans: their number, and the staleness of the worst.
+    fn groups_title(&self) -> Line<'static> {
+        let (text, role) = self.staleness(self.worst());
+        let mut pen = self.pen();
+        let count = self.screen.each().count();
+        pen.gap(1).put(StyleRole::Title, &format!("{count} plans, one for each group"));
+        let mut clusters: Vec<String> =
+            self.screen.each().map(|plan| clean(self.model.clusters[plan.cluster].title())).collect();
+        clusters.dedup();
+        if clusters.len() > 1 {
+            let order = format!(" · {}", clusters.join(", then "));
+            let order = end(&order, pen.room().saturating_sub(width(&text) + 2));
+            pen.put(StyleRole::Text, &order);
+        }
+        pen.gap(2);
+        pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
+        pen.line()
+    }
+
+    fn worst(&self) -> &PlanState {
+        self.screen.worst(|cluster| self.model.clusters[cluster].world.link == ConnectionState::Live)
+    }
+
+    /// Builds the summary line of several plans: what they change together, and what the operator has to acknowledge.
+    fn groups_headline(&self) -> Line<'static> {
+        let mut pen = self.pen();
+        pen.gap(1);
+        if let Freshness::Stale(_) = self.worst().fresh {
+            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
+            return pen.line();
+        }
+        let plans = || self.screen.each().map(|one| &one.shown.plan);
+        let units = plans().map(|plan| plan.active().count()).sum::<usize>();
+        if units == 0 && self.worst().fresh == Freshness::Incomplete {
+            pen.put(StyleRole::Waiting, &waits(self.worst()));
+            return pen.line();
+        }
+        if self.screen.each().all(PlanState::is_left_out) {
+            // The lines of the groups say why.
+            pen.put(StyleRole::Text, "nothing to apply in any group");
+            return pen.line();
+        }
+        let groups = plans().filter(|plan| plan.active().next().is_some()).count();
+        let place = match self.screen.clusters().len() {
+            1 if groups > 1 => format!("{groups} groups, one group after another"),
+            1 => format!("{groups} {}", plural(groups, "group")),
+            clusters => format!("{clusters} clusters, one after another"),
+        };
+        let text = format!("{units} {} in {place}", plural(units, "service"));
+        pen.put(StyleRole::Text, &text);
+        if let Some(plan) = plans().find(|plan| plan.unchecked().next().is_some()) {
+            self.unchecked(plan, &mut pen);
+        }
+        self.warnings(plans().map(Plan::warnings).sum(), &mut pen);
+        pen.line()
+    }
+
+    /// Builds the line above the units of one of several groups.
+    pub(crate) fn group_line(&self) -> Line<'static> {
+        let (group, one) = (&self.screen.shown.plan.group, &self.model.clusters[self.screen.cluster]);
+        let mut pen = self.pen();
+        pen.gap(1).put(StyleRole::Title, &clean(&group.name)).gap(1).put(StyleRole::Dim, group.kind.as_str());
+        if self.model.all_clusters {
+            pen.put(StyleRole::Dim, " in ").put(StyleRole::Title, &clean(one.title()));
+        }
+        pen.put(StyleRole::Dim, " · ");
+        let is_old = one.world.link != ConnectionState::Live;
+        if is_old || matches!(self.screen.fresh, Freshness::Stale(_) | Freshness::Checking) {
+            let (text, role) = self.staleness(self.screen);
+            pen.put(role, &text);
+        } else {
+            self.summary(&mut pen);
+        }
+        pen.line()
+    }
+
+    /// Builds the title line: the plan's id, its group, and its staleness.
+    fn title(&self) -> Line<'static> {
+        let plan = &self.screen.shown.plan;
+        let (text, role) = self.staleness(self.screen);
+        let mut pen = self.pen();
+        let id = plan.id.get(..6).unwrap_or(&plan.id);
+        pen.gap(1).put(StyleRole::Title, &format!("plan {id}"));
+        pen.put(StyleRole::Title, &format!(" · {} {}", plan.group.kind.as_str(), clean(&plan.group.name))).gap(2);
+        pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
+        pen.line()
+    }
+
+    /// Describes whether a plan matches the swarm.
+    fn staleness(&self, plan: &PlanState) -> (String, StyleRole) {
+        match &plan.fresh {
+            Freshness::Incomplete => ("incomplete".to_owned(), StyleRole::Dim),
+            Freshness::UpToDate => self.last_match(plan.cluster),
+            Freshness::Checking => ("something changed, checking …".to_owned(), StyleRole::Waiting),
+            Freshness::Stale(moved) => (format!("stale: {moved}"), StyleRole::Failing),
+        }
+    }
+
+    /// Says when the plan matched the swarm: now, as long as the swarm answers.
+    fn last_match(&self, cluster: ClusterId) -> (String, StyleRole) {
+        let world = self.model.clusters.get(cluster).map(|one| &one.world);
+        match world.filter(|world| world.link != ConnectionState::Live).and_then(|world| world.heard) {
+            Some(heard) => {
+                let text = format!("matched the swarm {} ago", age(self.model.now.since(heard)));
+                (text, StyleRole::Waiting)
+            }
+            None => ("plan is up to date".to_owned(), StyleRole::Dim),
+        }
+    }
+
+    /// Returns the time since the plan waits for answers, once it is a second or more.
+    fn waited(&self) -> String {
+        let waited = self.screen.waits.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
+        waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
+    }
+
+    /// Builds the summary line: the plan's effect and options, or what an incomplete plan waits for.
+    fn headline(&self) -> Line<'static> {
+        let mut pen = self.pen();
+        pen.gap(1);
+        if let Freshness::Stale(_) = self.screen.fresh {
+            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
+        } else {
+            self.summary(&mut pen);
+        }
+        pen.line()
+    }
+
+    fn summary(&self, pen: &mut LineBuilder<'_>) {
+        let plan = &self.screen.shown.plan;
+        if self.screen.fresh == Freshness::Incomplete {
+            pen.put(StyleRole::Waiting, &format!("{}{}", waits(self.screen), self.waited()));
+            return;
+        }
+        pen.put(StyleRole::Text, &headline(plan));
+        if plan.active().next().is_some() {
+            let step = match self.screen.stepping {
+                PauseMode::On => Some("pauses after each unit"),
+                PauseMode::Off if plan.active().count() > 1 => Some("no pauses between units"),
+                PauseMode::Off => None,
+            };
+            if let Some(step) = step {
+                pen.put(StyleRole::Dim, " · ").put(StyleRole::Text, step);
+            }
+            for choice in choices(self.screen) {
+                pen.put(StyleRole::Dim, " · ").put(StyleRole::Accent, choice);
+            }
+        }
+        self.unchecked(plan, pen);
+        self.warnings(plan.warnings(), pen);
+    }
+
+    /// Adds the number of warnings, and whether the operator acknowledged them.
+    fn warnings(&self, warnings: usize, pen: &mut LineBuilder<'_>) {
+        match self.screen.warnings {
+            _ if warnings == 0 => {}
+            AcknowledgementState::Missing => {
+                let noun = plural(warnings, "warning");
+                pen.put(StyleRole::Dim, " · ").put(StyleRole::Warning, &format!("{warnings} {noun} to acknowledge"));
+            }
+            AcknowledgementState::Given => {
+                let noun = plural(warnings, "warning");
+                pen.put(StyleRole::Dim, " · ").put(StyleRole::Text, &format!("{warnings} {noun} acknowledged"));
+            }
+        }
+    }
+
+    /// Adds a note if images were not confirmed by a registry, and whether the operator accepted that.
+    fn unchecked(&self, plan: &Plan, pen: &mut LineBuilder<'_>) {
+        if plan.unchecked().next().is_none() {
+            return;
+        }
+        let (role, text) = match self.screen.unchecked {
+            AcknowledgementState::Missing => {
+                let key = self.model.config.keymap.keys_for(KeyContext::Plan, Action::AcceptUnverified);
+                let hint = key.map(|key| format!(": press {key} to accept")).unwrap_or_default();
+                (StyleRole::Warning, format!("not verified by the registry{hint}"))
+            }
+            AcknowledgementState::Given => (StyleRole::Text, "accepted without the registry".to_owned()),
+        };
+        pen.put(StyleRole::Dim, " · ").put(role, &text);
+    }
+}
+
+/// Lists the options that are on in the plan, in words.
+fn choices(screen: &PlanState) -> impl Iterator<Item = &'static str> {
+    let sends = screen.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
+    let first = screen.shown.plan.active().any(|(_, unit)| unit.starts_first());
+    let stops = screen.shown.plan.active().any(|(_, unit)| unit.stops_first());
+    let overrides = !screen.shown.plan.guesses(Guess::Allowed).is_empty();
+    [
+        (sends, "sends your credentials"),
+        (first, "start-first"),
+        (stops, "stop-first"),
+        (overrides, "overrides an error"),
+    ]
+    .into_iter()
+    .filter(|(on, _)| *on)
+    .map(|(_, text)| text)
+}
+
+/// Describes what an incomplete plan waits for.
+fn waits(screen: &PlanState) -> String {
+    let wants = screen.queries();
+    let images: Vec<String> = wants
+        .iter()
+        .filter_map(|want| if let FactQuery::Image(image) = want { Some(image_at(image)) } else { None })
+        .collect();
+    if let Some(first) = images.first() {
+        let more = images.len() - 1;
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        return format!("asking the registry for {first}{more} …");
+    }
+    let word = match wants.iter().next() {
+        Some(FactQuery::Tasks(_)) => "past tasks",
+        Some(FactQuery::Record(_)) => "an earlier change",
+        Some(FactQuery::ImageInfo(_)) => "the versions in the images",
+        Some(FactQuery::Secret { .. }) => "secrets and configs",
+        _ => "the journal",
+    };
+    format!("reading {word} …")
+}

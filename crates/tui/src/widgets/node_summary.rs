@@ -1,0 +1,200 @@
+//! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
+
+use pinnace_core::journal::GroupHistory;
+use pinnace_core::name_list::join_names;
+use pinnace_core::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
+use pinnace_core::plan::plural;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Role};
+
+use crate::action::{Action, KeyContext};
+use crate::config::StyleRole;
+use crate::model::Model;
+use crate::model::nodes::WatchedNode;
+use crate::model::unfinished_changes::describe;
+use crate::widgets::detail_lines::SummaryLine;
+use crate::widgets::line_builder::ascii;
+use crate::widgets::symbols;
+use crate::wrap::wrapped;
+
+/// The most services that a line names.
+const NAMED: usize = 4;
+
+/// Builds the lines of the summary, with texts of at most `room` cells.
+pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<SummaryLine> {
+    let world = model.clusters.get(watched.cluster).map(|one| &one.world);
+    let node = world.and_then(|world| world.nodes.get(&watched.node));
+    let (Some(node), Some(report)) = (node, &watched.report) else {
+        let text = "This node is gone: the swarm no longer lists it.".to_owned();
+        return vec![SummaryLine { label: "", parts: vec![(StyleRole::Failing, text)] }];
+    };
+    let mut summary = Summary { room, lines: Vec::new() };
+    summary.lines.push(SummaryLine { label: "state", parts: standing(node, ascii(model)) });
+    for (at, condition) in report.conditions.iter().enumerate() {
+        let is_down = at == 0 && node.state != NodeState::Ready && !node.state_message.is_empty();
+        let message = if is_down { format!(" ({})", clean(&node.state_message)) } else { String::new() };
+        let text = format!("{}{message}", condition.describe(model.now));
+        summary.put(if at == 0 { "since" } else { "" }, StyleRole::Text, &text);
+    }
+    let history = world.map(|world| world.history(&GroupKey::nodes()));
+    if let Some(open) = history.and_then(GroupHistory::unfinished) {
+        let key = model.config.keymap.keys_for(KeyContext::Node, Action::History);
+        let key = key.map(|key| format!("; press {key} to open it")).unwrap_or_default();
+        summary.put("change", StyleRole::Waiting, &format!("{}{key}", describe(open)));
+    }
+    if !node.takes_tasks() {
+        let (role, text) = stop(node, report);
+        summary.put("shutdown", role, &text);
+    }
+    if node.state == NodeState::Down
+        && let Some(key) = model.config.keymap.keys_for(KeyContext::Node, Action::NodeActions)
+    {
+        let first = if node.role == Role::Manager { "demote it, and then to " } else { "" };
+        summary.put("removal", StyleRole::Dim, &format!("if it never comes back, press {key} to {first}remove it"));
+    }
+    if let Some(managers) = &report.managers {
+        // Of a single manager this is no trouble of now.
+        let is_only =
+            world.is_some_and(|world| world.nodes.values().filter(|one| one.reachability.is_some()).count() == 1);
+        let role = if report.keeps_majority || is_only { StyleRole::Text } else { StyleRole::Failing };
+        let lead = if node.state == NodeState::Ready { "if its machine is stopped, " } else { "" };
+        let is_own = world.is_some_and(|world| world.engine.node == node.id);
+        let own = if is_own { "; this console is connected through it" } else { "" };
+        summary.put("managers", role, &format!("{lead}{managers}{own}"));
+    }
+    if node.availability != Availability::Active
+        && let Some(key) = model.config.keymap.keys_for(KeyContext::Node, Action::NodeActions)
+    {
+        let when = if node.state == NodeState::Ready { "" } else { "once it is ready, " };
+        // Until the change of nodes has ended, no other can begin.
+        let is_open = history.is_some_and(|history| history.unfinished().is_some());
+        let open = model.config.keymap.keys_for(KeyContext::Node, Action::History).filter(|_| is_open);
+        let back = model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
+        let text = match open.zip(back) {
+            Some((open, back)) => format!("press {open}, then {back} to take the change back"),
+            None => format!("{when}press {key} to activate it again"),
+        };
+        summary.put("next", StyleRole::Text, &text);
+    }
+    put_dependents(&mut summary, report);
+    put_capacity(&mut summary, node, report);
+    summary.lines
+}
+
+/// Adds the services that miss tasks since the node takes none, and those that would be down without it.
+fn put_dependents(summary: &mut Summary, report: &NodeReport) {
+    if !report.short.is_empty() {
+        let services =
+            report.short.iter().map(|(name, running, desired)| format!("{} {running}/{desired}", clean(name)));
+        let text = format!("tasks that ran here do not run elsewhere yet: {}", named(services));
+        summary.put("missing", StyleRole::Waiting, &text);
+    }
+    if !report.on_one_node.is_empty() {
+        let services = report.on_one_node.iter().map(|(name, node)| clean(&format!("{name} on {node}")));
+        summary.put("at risk", StyleRole::Waiting, &format!("runs on one node alone: {}", named(services)));
+    }
+    if !report.moved.is_empty() {
+        summary.put("moved", StyleRole::Text, &describe_moves(&report.moved));
+    }
+    let (bound, free): (Vec<_>, Vec<_>) = report.dependents.iter().partition(|one| !one.refusal.is_empty());
+    let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
+    for one in bound {
+        match reasons.iter_mut().find(|(reason, _)| *reason == one.refusal) {
+            Some((_, names)) => names.push(name(one)),
+            None => reasons.push((&one.refusal, vec![name(one)])),
+        }
+    }
+    for (at, (reason, names)) in reasons.iter().take(NAMED).enumerate() {
+        let others = reasons.len() - at - 1;
+        let more = if at + 1 == NAMED && others > 0 {
+            format!("; and others for {others} more reasons")
+        } else {
+            String::new()
+        };
+        let text = format!("{}: {}{more}", named(names.iter().cloned()), clean(reason));
+        summary.put(if at == 0 { "bound here" } else { "" }, StyleRole::Waiting, &text);
+    }
+    if !free.is_empty() {
+        summary.put("only here", StyleRole::Text, &named(free.into_iter().map(name)));
+    }
+}
+
+/// Adds what is reserved of the node, and its labels.
+fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
+    if !report.reserved.is_empty() && node.state == NodeState::Ready {
+        summary.put("reserved", StyleRole::Text, &clean(&report.reserved.join(" · ")));
+    }
+    let label = |(key, value): (&String, &String)| clean(&format!("{key}={value}"));
+    let labels: Vec<String> = node.labels.iter().chain(&node.engine_labels).map(label).collect();
+    if !labels.is_empty() {
+        summary.put("labels", StyleRole::Text, &labels.join("  "));
+    }
+}
+
+/// The summary under construction.
+struct Summary {
+    room: usize,
+    lines: Vec<SummaryLine>,
+}
+
+impl Summary {
+    /// Adds a text, on as many lines as it needs.
+    fn put(&mut self, label: &'static str, role: StyleRole, text: &str) {
+        for (at, part) in wrapped(text, self.room).into_iter().enumerate() {
+            self.lines.push(SummaryLine { label: if at == 0 { label } else { "" }, parts: vec![(role, part)] });
+        }
+    }
+}
+
+fn standing(node: &Node, ascii: bool) -> Vec<(StyleRole, String)> {
+    let (sign, _, role) = symbols::node(node, ascii);
+    let availability = node.availability.label();
+    let reach = match (&node.reachability, node.leader) {
+        (_, true) => ", leader".to_owned(),
+        (Some(reach), false) => format!(", {reach}"),
+        (None, false) => String::new(),
+    };
+    let rest = format!(" · {}{reach} · engine {} · {}", node.role, node.engine, node.address);
+    vec![(role, format!("{sign} {} · {availability}", node.state)), (StyleRole::Text, clean(&rest))]
+}
+
+/// Describes whether the machine of a node that takes no tasks can be stopped.
+fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
+    const OUTSIDE: &str = "containers outside of the swarm are not seen";
+    if node.state != NodeState::Ready {
+        return (StyleRole::Waiting, format!("the node is {}: nobody knows what still runs on it", node.state));
+    }
+    let Some(RemainingTasks { running, stopping, jobs }) = &report.remaining else {
+        return (StyleRole::Dim, "reading its tasks …".to_owned());
+    };
+    let list = |services: &std::collections::BTreeSet<String>| named(services.iter().map(|name| clean(name)));
+    let mut left = Vec::new();
+    if !running.is_empty() {
+        left.push(format!("tasks run on it: {}", list(running)));
+    }
+    if !stopping.is_empty() {
+        left.push(format!("tasks are still stopping: {}", list(stopping)));
+    }
+    if !jobs.is_empty() {
+        left.push(format!("{} run on to their end: {}", plural(jobs.len(), "job"), list(jobs)));
+    }
+    match (left.is_empty(), report.keeps_majority) {
+        (false, _) => (StyleRole::Waiting, format!("not yet: {}", left.join("; "))),
+        (true, false) => (StyleRole::Failing, format!("no: the managers would lose their majority; {OUTSIDE}")),
+        (true, true) if node.availability == Availability::Drain => {
+            (StyleRole::Ok, format!("no task of the swarm is left, so its machine can be stopped; {OUTSIDE}"))
+        }
+        (true, true) => (StyleRole::Ok, format!("no task of the swarm runs on it; {OUTSIDE}")),
+    }
+}
+
+/// Returns the name of a service, with its place in a database.
+fn name(one: &NodeDependent) -> String {
+    let member = if one.member.is_empty() { String::new() } else { format!(" ({})", one.member) };
+    clean(&format!("{}{member}", one.service))
+}
+
+/// Joins names, or the first of many.
+fn named(names: impl Iterator<Item = String>) -> String {
+    join_names(&names.collect::<Vec<_>>(), NAMED)
+}

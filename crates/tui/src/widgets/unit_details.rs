@@ -1,0 +1,134 @@
+//! The details of a unit, beside the units of a plan or of a change: what it changes, why, and what runs now.
+
+use pinnace_core::finding::Finding;
+use pinnace_core::history::describe;
+use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::plan::{Plan, SpecEdit, Unit, UnitAction};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::config::{StyleRole, Theme};
+use crate::layout::{DetailsPlace, ScreenArea, rect, take_details};
+use crate::model::Model;
+use crate::model::clusters::ClusterId;
+use crate::widgets::detail_lines::{DetailLines, GAP};
+use crate::widgets::finding;
+use crate::widgets::line_builder::{ascii, draw};
+use crate::widgets::tasks::add_tasks;
+
+/// The most units of a plan whose findings are surely on the screen already.
+const FEW: usize = 6;
+
+/// Returns the areas of a group's units, and of the details beside them. The tasks of a drained node need the whole width.
+pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect) {
+    let mut list = ScreenArea::from(area);
+    let place = if group.kind == GroupKind::Nodes { DetailsPlace::Off } else { model.details };
+    let details = take_details(model.size, &mut list, place);
+    (rect(list), rect(details))
+}
+
+/// Draws the details that `add` writes.
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, theme: &Theme, add: impl FnOnce(&mut DetailLines<'_>)) {
+    if area.width <= GAP {
+        return;
+    }
+    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
+    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
+    add(&mut page);
+    for (at, line) in page.lines.iter().enumerate() {
+        draw(frame, inner, at, line);
+    }
+}
+
+/// The moment at which a unit is looked at.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum UnitView {
+    /// In a plan that is up to date.
+    Planned,
+    /// In a change: its tasks may run on other nodes than when it was planned.
+    Applied,
+}
+
+/// Adds what a unit changes, why, and its effects.
+pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, unit: &Unit, view: UnitView) {
+    page.title(&clean(&unit.service), plan.action_label(unit));
+    let node = if view == UnitView::Planned { clean(&unit.node) } else { String::new() };
+    let place = [clean(&unit.member), node].into_iter().filter(|part| !part.is_empty());
+    let place = place.filter(|part| *part != clean(&unit.service)).collect::<Vec<_>>().join(" on ");
+    if !place.is_empty() {
+        page.fact("member", &[(StyleRole::Text, place)]);
+    }
+    let (from, to) = unit.value_edit().unwrap_or_else(|| images(page, unit));
+    if unit.action == UnitAction::None || from == to {
+        page.fact("image", &[(StyleRole::Text, to)]);
+    } else {
+        page.fact("from", &[(StyleRole::Removed, from)]);
+        page.fact("to", &[(StyleRole::Added, to)]);
+    }
+    for (at, reason) in unit.reasons.iter().enumerate() {
+        page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
+    }
+    if !unit.notes.is_empty() {
+        page.section("EFFECT", if view == UnitView::Planned { "" } else { "as of the plan" });
+    }
+    for note in &unit.notes {
+        page.item(StyleRole::Text, &clean(note));
+    }
+    let is_news = unit.lands.iter().any(|land| land.ran) || unit.action == UnitAction::Rollback;
+    if is_news && unit.unchecked.is_none() && !unit.lands.is_empty() {
+        page.item(StyleRole::Text, &describe(&unit.lands, model.now));
+    }
+    if !unit.edits.is_empty() {
+        page.section("EDITS OF THE SPEC", "");
+    }
+    for edit in &unit.edits {
+        page.fact(edit.label(), &[(StyleRole::Text, clean(&edit.path)), (StyleRole::Dim, in_short(edit))]);
+    }
+    let about = |finding: &&Finding| finding.services.contains(&unit.service);
+    let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.units.len() > FEW).collect();
+    if !findings.is_empty() {
+        page.section("FINDINGS", "");
+    }
+    for finding in findings {
+        let lines = finding::lines(finding, page.theme, page.room, ascii(model));
+        page.lines.extend(lines);
+    }
+}
+
+/// Adds the tasks of a unit's service as they were last read.
+pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, unit: &Unit) {
+    let world = model.clusters.get(cluster).map(|one| &one.world);
+    if let Some((world, service)) = world.and_then(|world| Some((world, world.services.get(&unit.service_id)?))) {
+        add_tasks(page, model, (world, service), 12);
+    }
+}
+
+/// Returns the images before and after, with the beginnings of their digests. A repository that both are from gets a line of
+/// its own.
+fn images(page: &mut DetailLines<'_>, unit: &Unit) -> (String, String) {
+    let parsed = ImageRef::parse(&unit.from.image).ok().zip(ImageRef::parse(&unit.to.image).ok());
+    let shared = parsed.filter(|(from, to)| from.same_repository(to));
+    if let Some((from, _)) = &shared {
+        page.fact("repository", &[(StyleRole::Text, clean(from.repository()))]);
+    }
+    let text = |text: &str, image: Option<&ImageRef>| {
+        let name =
+            image.map_or_else(|| text.split('@').next().unwrap_or_default().to_owned(), |image| image.short(false));
+        let digest = digest_of(text).map(|digest| format!(" @{}", digest.short())).unwrap_or_default();
+        clean(&format!("{name}{digest}"))
+    };
+    let (from, to) = shared.unzip();
+    (text(&unit.from.image, from.as_ref()), text(&unit.to.image, to.as_ref()))
+}
+
+/// Describes the new value of an edited field, if it is short; the image is named above.
+fn in_short(edit: &SpecEdit) -> String {
+    match &edit.after {
+        None if edit.path.starts_with(PLACEMENT) => ": removed, as any platform will do".to_owned(),
+        None => ": removed".to_owned(),
+        Some(value) if value.is_number() || value.is_boolean() => format!(": {value}"),
+        Some(_) => String::new(),
+    }
+}
