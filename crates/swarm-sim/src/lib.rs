@@ -5,6 +5,8 @@
 //! [`registry_api`] serve it over HTTP; [`faults`] injects failures; [`scenario`] describes the initial state.
 //!
 //! The clock follows tokio's: while that is paused, a rollout of minutes takes no real time.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
 mod background_activity;
 mod clock;

@@ -96,6 +96,7 @@ fn chosen(name: &str) -> bool {
 
 #[test]
 fn the_simulator_conforms() {
+    assert!(scenarios().into_keys().any(chosen), "PINNACE_SCENARIO is part of no scenario's name");
     let mut wrong = Vec::new();
     for engine in ENGINES {
         for (name, script) in scenarios().into_iter().filter(|(name, _)| chosen(name)) {

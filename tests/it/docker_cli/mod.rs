@@ -9,10 +9,12 @@ mod text;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::sync::mpsc;
 use std::time::Duration;
 
-use swarm_sim::{Scenario, ServerKind, Sim, listen_unix, outside};
+use swarm_sim::{Scenario, ServerKind, Sim, connect, outside};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
+use tokio::net::{UnixListener, UnixStream};
 
 use crate::lab::{Lab, limit, name};
 use text::{Notes, Show};
@@ -21,9 +23,8 @@ use text::{Notes, Show};
 const IMAGES: &[(&str, &str)] = &[("v1", "sleep"), ("v2", "sleep"), ("crash", "exit:1")];
 /// The simulated registry's address.
 const REGISTRY: &str = "10.0.0.1:5000";
-/// The speed of the simulator. The command line verifies in real time what the engine does in simulated time: at a
-/// much higher speed a rollout could end between two polls of the command line.
-const SCALE: f64 = 2.0;
+/// The time that passes in the simulator with each request. The command line makes three for each look at a rollout.
+const TICK: Duration = Duration::from_millis(100);
 
 /// Returns the path of `docker`. The distribution's binary in `/usr/bin` is preferred to later installed ones.
 fn docker() -> Option<PathBuf> {
@@ -145,10 +146,6 @@ impl Drop for Cli {
     }
 }
 
-/// How often a script may run until its transcript is as expected. What is due to the engine or the simulator differs
-/// each time; a busy machine may only once let a step pass unseen, or the engine cancel a task that it just started.
-const TRIES: usize = 3;
-
 /// Runs the script against the simulator and the lab at the same time and compares both with the expectation.
 fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
     let Some(binary) = docker() else { return };
@@ -158,52 +155,75 @@ fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
         let folder = tempfile::tempdir().unwrap();
         let socket = folder.path().join("docker.sock");
         let _sim = simulator(&socket);
-        let simulated = compare("the simulator", &expected, run, || Cli::new(&binary, socket.clone(), REGISTRY));
+        let simulated = async {
+            let seen = transcript(run, Cli::new(&binary, socket, REGISTRY)).await;
+            text::assert_same("the simulator", &expected, &seen);
+        };
         let real = async {
             let Some(lab) = Lab::get() else { return };
             for (tag, behaviour) in IMAGES {
                 lab.push(&format!("cli/app:{tag}"), behaviour, &["--label", &format!("tag={tag}")]);
             }
-            let cli = || Cli::new(&binary, lab.socket(1), &lab.registry);
+            let seen = transcript(run, Cli::new(&binary, lab.socket(1), &lab.registry)).await;
             if std::env::var("PINNACE_BLESS").is_ok() {
-                let mut cli = cli();
-                run(&mut cli).await;
-                std::fs::write(&expected, cli.notes.text()).unwrap();
-            } else {
-                compare("the lab", &expected, run, cli).await;
+                std::fs::write(&expected, &seen).unwrap();
             }
+            text::assert_same("the lab", &expected, &seen);
         };
         tokio::join!(simulated, real);
     });
 }
 
-/// Runs the script until its transcript is as expected, at most [`TRIES`] times.
-async fn compare(who: &str, expected: &Path, run: &impl AsyncFn(&mut Cli), cli: impl Fn() -> Cli) {
-    let wanted = std::fs::read_to_string(expected).unwrap_or_default();
-    let mut differences = Vec::new();
-    while differences.len() < TRIES {
-        let mut cli = cli();
-        run(&mut cli).await;
-        if cli.notes.text() == wanted {
-            return;
-        }
-        differences.push(text::difference(&wanted, cli.notes.text()));
-        println!("{who} differs: {}", differences.len());
-    }
-    panic!("{who} differs (+) from {} (-), last so:\n{}", expected.display(), differences.pop().unwrap_or_default());
+async fn transcript(run: &impl AsyncFn(&mut Cli), mut cli: Cli) -> String {
+    run(&mut cli).await;
+    cli.notes.text().to_owned()
 }
 
-fn simulator(socket: &Path) -> Arc<Sim> {
+/// Serves a simulated swarm until the result is dropped. Its clock moves only when it is asked something: the command line
+/// polls, and on a busy machine it would miss steps of a rollout that went on in real time.
+fn simulator(socket: &Path) -> mpsc::Sender<()> {
     let mut text = format!("[[registry]]\nname = \"{REGISTRY}\"\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = \"node-{node}\"\nmanager = true\n")));
     text.extend(IMAGES.iter().map(|(tag, behaviour)| {
         format!("[[image]]\nref = \"{REGISTRY}/cli/app:{tag}\"\nbehaviour = \"{behaviour}\"\n")
     }));
-    let now = outside();
-    let (world, _) = Scenario::read(&text).unwrap().world(now).unwrap();
-    let sim = Sim::start(world, SCALE);
-    listen_unix(Arc::clone(&sim), ServerKind::Engine(None), socket).unwrap();
-    sim
+    let (world, _) = Scenario::read(&text).unwrap().world(outside()).unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
+    let listener = std::os::unix::net::UnixListener::bind(socket).unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let (keep, dropped) = mpsc::channel();
+    let serve = async move {
+        // While a blocking task runs, tokio does not skip ahead to the next timer.
+        let end = tokio::task::spawn_blocking(move || dropped.recv());
+        let (sim, listener) = (Sim::start(world, 1.0), UnixListener::from_std(listener).unwrap());
+        tokio::spawn(async move {
+            while let Ok((client, _)) = listener.accept().await {
+                tokio::spawn(relay(client, connect(&sim, ServerKind::Engine(None)).unwrap()));
+            }
+        });
+        let _ = end.await;
+    };
+    std::thread::spawn(move || runtime.block_on(serve));
+    keep
+}
+
+/// Passes a connection on, and moves the clock before each `GET`.
+async fn relay(mut client: UnixStream, mut engine: DuplexStream) -> std::io::Result<()> {
+    loop {
+        let (mut request, mut answer) = (Vec::with_capacity(4096), Vec::with_capacity(4096));
+        let length = tokio::select! {
+            length = client.read_buf(&mut request) => length?,
+            length = engine.read_buf(&mut answer) => length?,
+        };
+        if length == 0 {
+            return Ok(());
+        }
+        if request.starts_with(b"GET ") {
+            tokio::time::advance(TICK).await;
+        }
+        engine.write_all(&request).await?;
+        client.write_all(&answer).await?;
+    }
 }
 
 #[test]

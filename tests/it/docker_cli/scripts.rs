@@ -3,6 +3,10 @@
 use super::Cli;
 use super::text::Show::{End, Nodes, Plain, Slots, Sorted, Stacks, Steps};
 
+/// A delay that no script outlasts. After it, the engine would replace the second task too, however late a busy node reports
+/// that the first one has failed.
+const NEVER: &str = "300s";
+
 /// Creates a service with two tasks, updated one after the other; a bad task fails in the delay between them.
 async fn create(cli: &mut Cli, more: &[&str]) {
     let (service, image, label) =
@@ -41,8 +45,8 @@ pub(super) async fn good(cli: &mut Cli) {
 /// Creates a service whose next task fails within the delay after it. A failed task stays
 /// down for the rest of the script.
 async fn create_pausing(cli: &mut Cli) {
-    let failing = ["--update-delay", "3s", "--update-monitor", "2s", "--update-failure-action", "pause"];
-    create(cli, &[&failing[..], &["--restart-delay", "300s"]].concat()).await;
+    let failing = ["--update-delay", NEVER, "--update-monitor", "2s", "--update-failure-action", "pause"];
+    create(cli, &[&failing[..], &["--restart-delay", NEVER]].concat()).await;
 }
 
 pub(super) async fn pauses(cli: &mut Cli) {
@@ -62,7 +66,7 @@ pub(super) async fn pauses(cli: &mut Cli) {
 
 pub(super) async fn rolled_back(cli: &mut Cli) {
     let (service, crash) = (cli.service.clone(), cli.image("crash"));
-    let failing = ["--update-delay", "3s", "--update-monitor", "2s", "--update-failure-action", "rollback"];
+    let failing = ["--update-delay", NEVER, "--update-monitor", "2s", "--update-failure-action", "rollback"];
     create(cli, &[&failing[..], &["--restart-delay", "2s"]].concat()).await;
     cli.run(End, &["service", "update", "--detach=false", "--image", &crash, &service]).await;
     cli.settle(0).await;

@@ -1,5 +1,7 @@
 //! Command output without the parts that vary between runs.
 
+use std::path::Path;
+
 /// The kind of an output, which determines what is removed.
 pub enum Show {
     /// The complete output.
@@ -132,10 +134,13 @@ fn converged(line: String) -> String {
 /// Returns the histories of the slots, the shorter ones first.
 ///
 /// The replacement of a failed task uses the spec of that moment: the one with the bad image, or already the previous
-/// one. A task of the first kind never runs, and is left out.
+/// one. A task of the first kind never runs, and is left out. If it is shut down while it is being prepared, Docker
+/// Engine 28.5 may report `context canceled` as its end.
 fn slots(lines: &[String]) -> Vec<String> {
     let mut all: Vec<Vec<String>> = Vec::new();
-    let was_never = |line: &str| line.contains("/app:crash") && line.contains("  Shutdown  Shutdown ");
+    let was_never = |line: &str| {
+        line.contains("/app:crash") && (line.contains("  Shutdown  Shutdown ") || line.contains("context canceled"))
+    };
     for line in lines.iter().filter(|line| !line.is_empty() && !was_never(line)) {
         match all.last_mut() {
             Some(slot) if line.contains("\\_ ") => slot.push(line.clone()),
@@ -218,8 +223,13 @@ fn stacks(lines: Vec<String>, stack: &str) -> Vec<String> {
     lines.into_iter().filter(|line| line.starts_with("NAME") || line.starts_with(stack)).map(plain).collect()
 }
 
+pub(super) fn assert_same(who: &str, expected: &Path, seen: &str) {
+    let wanted = std::fs::read_to_string(expected).unwrap_or_default();
+    assert!(wanted == seen, "{who} differs (+) from {} (-):\n{}", expected.display(), difference(&wanted, seen));
+}
+
 /// Returns the differing commands of both texts.
-pub(super) fn difference(wanted: &str, seen: &str) -> String {
+fn difference(wanted: &str, seen: &str) -> String {
     let parts = |text: &str| -> Vec<String> { text.split("$ docker ").skip(1).map(str::to_owned).collect() };
     let (wanted, seen) = (parts(wanted), parts(seen));
     let mut text = String::new();

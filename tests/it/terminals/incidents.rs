@@ -103,10 +103,11 @@ fn drains_during_a_healthy_deploy(lab: &Lab) {
         assert!(began.elapsed() < limit(60), "{up} of 3 tasks run, node named: {is_named}:\n{text}");
         std::thread::sleep(Duration::from_millis(50));
     }
-    terminal.press("D");
-    // There are none if the last task came up just before.
-    let is_shown = |text: &str| text.contains("image    ") || text.contains("details: nothing is wrong here");
-    terminal.wait("the details", limit(10), is_shown);
+    // The filter leaves the cursor on the stack or on its service, depending on whether the list was there before it. Only
+    // the service has details once all is well.
+    terminal.press("ggjD");
+    let image = format!("image    {}", new.text);
+    terminal.wait("the details of the service", limit(10), |text| text.contains(&image));
     assert!(!terminal.text().contains("non-zero exit"), "{}", terminal.text());
     engine.set_availability(node, "active");
 }
@@ -138,6 +139,11 @@ fn restarts_an_engine_during_a_change(second: &Second) {
     second.node(node, "start");
     let said = running.end().exit(0);
     assert_eq!(group.slots()[0].1, "d", "{}", said.out);
+    // A change does not wait for the update delay after the last task. Until the engine has, `status` lists the tasks that
+    // ended during the rollout, whatever ended them.
+    wait_for("the end of the engine's rollout", 30, || {
+        (engine.get(&format!("/services/{service}"))["UpdateStatus"]["State"] == "completed").then_some(())
+    });
     let status = program.run(&["status", &group.name]);
     assert!(!status.out.contains("crash"), "{}", status.out);
 }
