@@ -18,8 +18,9 @@ use ratatui::layout::Rect;
 use ratatui::{Frame, Terminal, TerminalOptions, Viewport};
 use rustix::process::{Signal, kill_current_process_group};
 
+use pinnace_core::settings::NotificationKind;
 use pinnace_tui::app::{State, view as ui};
-use pinnace_tui::config::{ColorDepth, NotificationKind};
+use pinnace_tui::config::ColorDepth;
 use pinnace_tui::layout::TerminalSize;
 
 use super::frame_backend::FrameBackend;

@@ -279,3 +279,66 @@ impl Guard<'_> {
             .then(|| Need::ClusterName(self.cluster.to_owned()))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::journal::UnitState;
+
+    /// Returns a plan with a unit for each action, all of which change their data.
+    fn plan(actions: &[&str]) -> Plan {
+        let image = json!({"image": "pg:16", "digest": null});
+        let unit = |action| {
+            json!({"service": "db", "service_id": "db", "member": "", "node": "", "action": action, "from": image, "to": image,
+                "reasons": [], "rest": "", "changes_data": true})
+        };
+        let units: Vec<_> = actions.iter().map(unit).collect();
+        let plan = json!({"v": 1, "id": "", "created": "", "group": "stack/s", "parent": 0, "kind": "pin", "units": units,
+            "findings": []});
+        serde_json::from_value(plan).unwrap()
+    }
+
+    fn needs(request: Request<'_>, protection: WriteProtection, consent: &Consent) -> Vec<String> {
+        let guard = Guard { settings: &Settings::default(), cluster: "prod", protection };
+        admit(request, guard, consent).err().into_iter().flatten().map(|need| need.to_string()).collect()
+    }
+
+    #[test]
+    fn all_needs_are_listed_in_order_and_consent_does_not_make_a_plan_fresh() {
+        let draft = &PlanDraft { plan: plan(&["new", "blocked"]), wants: [].into() };
+        let request = Request::Apply { draft, freshness: &Freshness::Stale("db is gone".into()) };
+        let expected = [
+            "stale: db is gone; plan again first",
+            "cluster prod is protected",
+            "cluster prod is protected, and a change needs a reason",
+            "errors block 1 unit of 2",
+        ];
+        let blank = Consent { reason: " ".into(), ..Consent::default() };
+        assert_eq!(needs(request, WriteProtection::Protected, &blank), expected);
+        let all = Consent {
+            warnings: true,
+            unverified: true,
+            partial: true,
+            cluster: Some("prod".into()),
+            reason: "CVE".into(),
+        };
+        assert_eq!(needs(request, WriteProtection::Protected, &all), expected[..1]);
+    }
+
+    #[test]
+    fn a_takeover_rolls_a_server_back_onto_newer_data_only_with_an_acknowledgement() {
+        let (plan, mut progress) = (&plan(&["new"]), Progress::new(1));
+        progress.units[0].state = UnitState::Done;
+        for (order, warnings, count) in [
+            (OperatorCommand::RollBack, false, 1),
+            (OperatorCommand::RollBack, true, 0),
+            (OperatorCommand::KeepAsIs, false, 0),
+        ] {
+            let request = Request::TakeOver { change: "c", plan, progress: &progress, order };
+            let needs = needs(request, WriteProtection::None, &Consent { warnings, ..Consent::default() });
+            assert_eq!(needs.len(), count, "{order:?}: {needs:?}");
+        }
+    }
+}

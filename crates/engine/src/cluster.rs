@@ -103,7 +103,7 @@ impl Cluster {
     }
 
     /// Marks the version manifest to be read again the next time it is needed.
-    pub fn forget_versions(&self) {
+    pub(crate) fn forget_versions(&self) {
         self.versions.forget();
     }
 

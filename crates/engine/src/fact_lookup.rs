@@ -138,7 +138,9 @@ impl Cluster {
         let reads = futures_util::stream::iter(others).map(|want| async move { self.answer(&[want], swarm).await });
         let mut take = |answer| match answer {
             Answer::Observed(all) => {
-                all.into_iter().for_each(|seen| drop(world.apply(seen, self.docker.clock().now())))
+                for seen in all {
+                    world.apply(seen, self.docker.clock().now());
+                }
             }
             Answer::Learned(learned) => facts.take(learned),
         };

@@ -1,4 +1,7 @@
 //! The admission of a verb's writes: finds the guard of the swarm, and turns what [`pinnace_core::admission`] asks for into a hint.
+//!
+//! A guard follows the id of its swarm, because a swarm has many addresses, and during an incident the configured one is down. The
+//! configuration names that id: ids that were remembered on disk would not be on the other managers.
 
 use std::time::Duration;
 

@@ -48,7 +48,7 @@ impl Desk {
     pub(super) fn over(given: &[(&str, &TestContext)], size: (u16, u16), text: &str) -> Self {
         let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
         let (config, warnings): (Config, _) = load(&texts);
-        assert!(warnings.is_empty(), "{warnings:?}");
+        assert!(warnings.is_empty() || config.settings.locked_by.is_some(), "{warnings:?}");
         let settings = config.settings.clone();
         let (inbox, messages) = MsgSender::new();
         let clock = given[0].1.cluster.docker.clock();

@@ -18,7 +18,7 @@ use crate::world::{FormerService, NodeEdit, Removal, World};
 
 /// The result of a look at the swarm for what happened without pinnace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct EventSearch {
+pub(crate) struct EventSearch {
     /// The events that are not known yet, the oldest first.
     pub events: Vec<ExternalEvent>,
     /// The queries for the records that say who made the last updates of services, where the engine does not say when.
@@ -32,7 +32,7 @@ pub fn external_events(world: &World, known: &[ExternalEvent], now: Time) -> Vec
 }
 
 /// Looks for events like [`external_events`], and for the records that are still missing, in one pass over the services.
-pub fn search_events(world: &World, known: &[ExternalEvent], now: Time) -> EventSearch {
+pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -> EventSearch {
     if !world.knows_journal() {
         return EventSearch::default();
     }

@@ -15,7 +15,7 @@ pub struct Consent {
 impl Plan {
     /// Returns whether the plan only brings back what ran before, so that a protected cluster asks for neither its name nor a
     /// reason. Undoing a rollback does not: it brings back what an operator got rid of.
-    pub fn returns_to_what_ran(&self) -> bool {
+    pub(crate) fn returns_to_what_ran(&self) -> bool {
         self.kind == PlanKind::Rollback
             && !self.active().any(|(_, unit)| unit.undoes_rollback)
             && self.findings.iter().all(|finding| finding.severity == Severity::Info)

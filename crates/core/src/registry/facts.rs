@@ -178,7 +178,7 @@ impl Facts {
 
     /// Removes what a registry host said about its images, because it does not answer now: nothing of it can be relied on
     /// before it is asked again. [`Facts::had`] remembers when it had an image.
-    pub fn registry_down(&mut self, host: &str) {
+    pub(crate) fn registry_down(&mut self, host: &str) {
         let had = &mut self.had;
         self.images.retain(|reference, fact| {
             let confirmed = match fact {

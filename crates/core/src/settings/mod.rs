@@ -1,7 +1,8 @@
 //! The settings of the user's `config.toml`, and the defaults that verbs and the console share.
 //!
 //! Nothing here reads a file or refuses one: text that cannot be understood becomes a [`ConfigWarning`], and the rest is used. If a
-//! guard may be lost that way, the settings are read-only.
+//! guard may be lost that way, the settings are read-only. So they are after any syntax error: what the parser recovers is good
+//! enough to look at a cluster, but it is a guess, and no guard may rest on it.
 
 mod accents;
 mod guards;

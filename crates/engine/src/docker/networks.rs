@@ -12,7 +12,7 @@ impl Docker {
     ///
     /// # Errors
     /// A fault if the engine does not answer.
-    pub async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
+    pub(crate) async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
         let what = "reading a network";
         let name = match self.get_bytes(what, &format!("/networks/{}", encoded(id))).await {
             Ok(body) => {

@@ -144,7 +144,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub async fn observe_records(&self, changes: &[String]) -> Result<Vec<Observation>, DockerError> {
+    pub(crate) async fn observe_records(&self, changes: &[String]) -> Result<Vec<Observation>, DockerError> {
         let mut seen = Vec::new();
         for changes in changes.chunks(RECORDS_AT_ONCE) {
             if let [change] = changes {

@@ -41,7 +41,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the folder cannot be written or read.
-    pub async fn end_watch(&self, swarm: &str) -> Result<(), LocalLogError> {
+    pub(crate) async fn end_watch(&self, swarm: &str) -> Result<(), LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) else { return Ok(()) };
         off_thread(move || record_end(&folder, now).map_err(|cause| failed("write", &folder, cause))).await

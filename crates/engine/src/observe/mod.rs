@@ -221,7 +221,7 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
 ///
 /// # Errors
 /// Fails if they cannot be read.
-pub async fn histories_of(docker: &Docker, ids: &[String]) -> Result<BTreeMap<String, Vec<Task>>, DockerError> {
+pub(crate) async fn histories_of(docker: &Docker, ids: &[String]) -> Result<BTreeMap<String, Vec<Task>>, DockerError> {
     let mut by_service = BTreeMap::new();
     for slice in ids.chunks(SLICE) {
         by_service.extend(slice_of_histories(docker, slice).await?);
