@@ -54,6 +54,7 @@ const STARTS: Refusal = None;
 const IS_READ_ONLY: Refusal = Some(("cluster given is read-only here", "this cluster is read-only here"));
 const IS_LOCKED: Refusal = Some(("the configuration has a mistake", "line 2 of the configuration has a mistake"));
 const NEEDS_NAME: Refusal = Some(("`--ack-cluster given`", "protected: type given,"));
+const IS_MISNAMED: Refusal = Some(("`--ack-cluster given`", "the name of this cluster is given"));
 const NEEDS_REASON: Refusal = Some(("a change needs a reason", "a change needs a reason"));
 const NEEDS_ACK: Refusal = Some(("acknowledge 1 warning first", "acknowledge 1 warning first"));
 const NEEDS_UNVERIFIED: Refusal = Some(("accept the unverified image of", "accept the unverified image of"));
@@ -70,7 +71,7 @@ const CASES: &[(&str, Attempt, &[Answer], Refusal)] = {
         (LOCKED, Redeploy, &[Name, Reason], IS_LOCKED),
         (PROTECTED, Redeploy, &[Name], NEEDS_REASON),
         (PROTECTED, Redeploy, &[Reason], NEEDS_NAME),
-        (PROTECTED, Redeploy, &[Reason, WrongName], NEEDS_NAME),
+        (PROTECTED, Redeploy, &[Reason, WrongName], IS_MISNAMED),
         (PROTECTED, Redeploy, &[Reason, Name], STARTS),
         (PROTECTED, Rollback, &[], STARTS),
         (PROTECTED, Continue, &[Name], NEEDS_REASON),
@@ -92,8 +93,8 @@ async fn verbs_admit_by_the_table() {
         let file = |name: &str| operator.home().join(name).display().to_string();
         let (settings, saved) = (file("config.toml"), file("plan.json"));
         std::fs::write(&settings, format!("settle_seconds = 0\n{config}")).unwrap();
-        let history = operator.run(&["history", "shop", "--json"]).await.exit(0).json();
-        let change = history["changes"][0]["id"].as_str().unwrap_or_default();
+        let slots = operator.given.cluster.journal.slots().await.unwrap();
+        let change = slots.last().map_or("", |slot| &slot.change);
         let mut args = match attempt {
             Attempt::Redeploy => vec!["redeploy", "shop_a"],
             Attempt::StopDatabase => vec!["scale", "postgres-n1-a=0"],
@@ -107,8 +108,7 @@ async fn verbs_admit_by_the_table() {
             Attempt::TakeBack => vec!["resume", change, "--roll-back"],
             Attempt::Keep => vec!["resume", change, "--keep"],
         };
-        args.push("--config");
-        args.push(&settings);
+        args.extend(["--config", &settings]);
         args.extend(answers.iter().map(|answer| match answer {
             Answer::Name => "--ack-cluster=given",
             Answer::WrongName => "--ack-cluster=give",
