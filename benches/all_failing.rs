@@ -6,6 +6,7 @@
 
 use std::time::{Duration, Instant};
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
@@ -71,16 +72,16 @@ fn worked() -> f64 {
 /// Prints how long a key can wait for news: to take them in, and to work out what follows.
 fn news(state: &mut State) {
     let world = state.model.clusters[ClusterId::FIRST].world.clone();
-    let ids: Vec<&String> = world.services.keys().collect();
-    let failed_again = |id: &&String, turn: usize| -> Vec<Task> {
+    let ids: Vec<&ServiceId> = world.services.keys().collect();
+    let failed_again = |id: &&ServiceId, turn: usize| -> Vec<Task> {
         let mut tasks = world.tasks(id).to_vec();
         tasks[0].error = format!("task: non-zero exit ({turn})").into();
         tasks
     };
-    let history = |id: &&String, turn| Observation::Tasks { service: (*id).clone(), tasks: failed_again(id, turn) };
+    let history = |id: &&ServiceId, turn| Observation::Tasks { service: (*id).clone(), tasks: failed_again(id, turn) };
     let some = |turn: usize| ids.iter().cycle().skip(turn * 100).take(100).map(|id| history(id, turn)).collect();
     let running = |turn: usize| {
-        let mut tasks = world.tasks(ids[turn])[..1].to_vec();
+        let mut tasks = world.tasks(&ids[turn].as_str().into())[..1].to_vec();
         tasks[0].desired = TaskState::Running;
         vec![Observation::Running { of: None, tasks }]
     };

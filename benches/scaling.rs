@@ -108,9 +108,9 @@ fn failing(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::
     let id = "s0_x3-id";
     let event = median(|| {
         is_on = !is_on;
-        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(id).to_vec();
+        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id.into()).to_vec();
         tasks[0].state = if is_on { TaskState::Running } else { TaskState::Failed };
-        let seen = vec![Observation::Tasks { service: id.to_owned(), tasks }];
+        let seen = vec![Observation::Tasks { service: id.to_owned().into(), tasks }];
         take_in(&mut state, ArrivedMsg { at: NOW, msg: Msg::Observed { cluster: ClusterId::FIRST, seen } });
         follow_up(&mut state);
     });
@@ -153,7 +153,7 @@ fn folded(size: usize) -> Result<f64, Box<dyn std::error::Error>> {
             LoggedEventKind::Claimed { seq: at as u64, config: at.to_string() },
             LoggedEventKind::End { state: ChangeState::Done },
         ];
-        kinds.map(|kind| LocalEvent::new(NOW, &at.to_string(), &record.plan.group, kind))
+        kinds.map(|kind| LocalEvent::new(NOW, &at.to_string().as_str().into(), &record.plan.group, kind))
     };
     let mut logs = vec![(0..size).flat_map(change).collect::<Vec<_>>(); TURNS];
     Ok(median(|| assert_eq!(fold(logs.pop().unwrap_or_default()).len(), size)))

@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
-use pinnace_core::plan::{ForecastLine, NodeAction, Plan, TaskImpact, Unit, UnitAction, UnitObject, at_most, plural};
+use pinnace_core::plan::{ForecastLine, Plan, Step, UnitAction, Values, plural};
 use pinnace_core::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
@@ -200,27 +200,14 @@ impl Out {
         self.findings(&first);
         let mut rows = Vec::new();
         for (at, unit) in plan.units.iter().enumerate() {
-            let to = match unit.value_edit() {
-                Some((from, _)) if unit.action == UnitAction::None => from,
-                None if unit.action == UnitAction::None => short(&unit.from.image),
-                _ => edit(unit),
-            };
-            let TaskImpact { restarts, stays, .. } = unit.effect;
-            let effect = match (unit.action, unit.object) {
-                (UnitAction::None, _) => String::new(),
-                (_, UnitObject::Service) => unit.effect.describe(),
-                (_, UnitObject::Node) if unit.node_action() == Some(NodeAction::Drain) => {
-                    format!("{}{restarts} stop, {stays} stay", at_most(&unit.tasks))
-                }
-                (_, UnitObject::Node) => String::new(),
-            };
+            let to = if unit.action == UnitAction::None { unit.values(short).from } else { edit(unit) };
             let why = unit.reasons.join("; ");
             rows.push(vec![
                 format!("{:>3}", at + 1),
                 plan.action_label(unit).to_owned(),
-                if unit.object == UnitObject::Node { &unit.member } else { &unit.service }.clone(),
-                unit.node.clone(),
-                effect,
+                unit.title().to_owned(),
+                unit.hosts.clone(),
+                unit.describe_effect(),
                 to,
                 why,
             ]);
@@ -249,8 +236,8 @@ fn forecast(line: ForecastLine) -> Vec<String> {
 }
 
 /// Returns what a unit changes, before and after: its image or another value.
-pub fn edit(unit: &Unit) -> String {
-    let (from, to) = unit.value_edit().unwrap_or_else(|| (short(&unit.from.image), short(&unit.to.image)));
+pub fn edit(unit: &Step) -> String {
+    let Values { from, to } = unit.values(short);
     format!("{from} → {to}")
 }
 

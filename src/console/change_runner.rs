@@ -8,6 +8,7 @@ use super::cluster_task::ClusterTask;
 use super::messages::MsgSender;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::SentCommand;
+use pinnace_core::id::ChangeId;
 use pinnace_core::problem::Problem;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, execute};
 use pinnace_tui::model::clusters::ClusterId;
@@ -17,7 +18,7 @@ use pinnace_tui::msg::Msg;
 pub(super) struct ChangeRunner {
     pub cluster: ClusterId,
     pub task: Arc<ClusterTask>,
-    pub change: String,
+    pub change: ChangeId,
     pub inbox: MsgSender,
 }
 

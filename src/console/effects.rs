@@ -15,6 +15,7 @@ use super::messages::{MsgSender, notice};
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ExecutionPolicy, OperatorCommand, SentCommand};
 use pinnace_core::finding::Severity;
+use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::{ImageFilesState, ImageInfo};
 use pinnace_core::settings::Settings;
@@ -46,7 +47,7 @@ pub struct EffectRunner {
     clusters: BTreeMap<ClusterId, Arc<ClusterTask>>,
     pub(super) state: Option<PathBuf>,
     settings: Settings,
-    changes: BTreeMap<String, RunningChange>,
+    changes: BTreeMap<ChangeId, RunningChange>,
     logs: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
     keeping: mpsc::UnboundedSender<DraftOrder>,
@@ -174,7 +175,7 @@ impl EffectRunner {
     }
 
     /// Follows the logs of services, in place of those that were followed before.
-    fn follow_logs(&mut self, cluster: ClusterId, log: u64, services: Vec<String>, since: Option<Time>) {
+    fn follow_logs(&mut self, cluster: ClusterId, log: u64, services: Vec<ServiceId>, since: Option<Time>) {
         self.stop_logs();
         let Some(docker) = self.docker(cluster) else { return };
         let inbox = self.inbox.clone();

@@ -5,7 +5,8 @@
 
 use crate::change::{OperatorCommand, Progress};
 use crate::finding::Severity;
-use crate::plan::{Plan, PlanDraft, Unit, UnitAction, moved, plural};
+use crate::id::ChangeId;
+use crate::plan::{ImageStep, Plan, PlanDraft, UnitAction, moved, plural};
 use crate::sanitize::clean;
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
 use crate::world::World;
@@ -23,7 +24,7 @@ pub enum Request<'a> {
     /// The takeover of an unfinished change.
     TakeOver {
         /// The id of the change.
-        change: &'a str,
+        change: &'a ChangeId,
         /// Its plan.
         plan: &'a Plan,
         /// How far it got.
@@ -50,7 +51,7 @@ impl Freshness {
     /// Compares the complete plan that would be applied with the same plan made again. If a registry no longer verifies an image,
     /// the plan would do the same, but it is stale all the same: it does not ask for the consent that it needs now.
     pub fn of(shown: &Plan, again: &PlanDraft, world: &World) -> Self {
-        let is_new = |unit: &&Unit| !shown.unchecked().any(|known| known.service_id == unit.service_id);
+        let is_new = |unit: &&ImageStep| !shown.unchecked().any(|known| known.service == unit.service);
         let unverified = || again.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean);
         match moved(shown, &again.plan, world) {
             None => unverified().map_or(Self::UpToDate, Self::Stale),
@@ -165,7 +166,7 @@ pub struct Admitted {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Takeover {
     /// The id of the change.
-    pub change: String,
+    pub change: ChangeId,
     /// The operator's order.
     pub order: OperatorCommand,
 }
@@ -222,8 +223,8 @@ impl Request<'_> {
                 needs.extend(guard.questions(consent).filter(|_| !order.returns_to_what_ran(plan)));
                 if order == OperatorCommand::RollBack && !consent.warnings {
                     needs.extend(progress.with_changed_data(plan).first().map(|unit| Need::DataChanged {
-                        service: unit.service.clone(),
-                        older: crate::change::image_at(&unit.from.image),
+                        service: unit.name.clone(),
+                        older: unit.values(crate::image::image_at).from,
                     }));
                 }
             }
@@ -336,7 +337,7 @@ mod tests {
             (OperatorCommand::RollBack, true, 0),
             (OperatorCommand::KeepAsIs, false, 0),
         ] {
-            let request = Request::TakeOver { change: "c", plan, progress: &progress, order };
+            let request = Request::TakeOver { change: &"c".into(), plan, progress: &progress, order };
             let needs = needs(request, WriteProtection::None, &Consent { warnings, ..Consent::default() });
             assert_eq!(needs.len(), count, "{order:?}: {needs:?}");
         }

@@ -7,6 +7,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::image_grammar::{check_host, check_path, check_tag, is_id, split_host, split_tag};
+use crate::sanitize::clean;
 
 /// A content digest, `sha256:` and 64 hexadecimal digits: the identity of an image within a repository.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -252,6 +253,12 @@ pub(crate) fn is_named(text: &str, reported: &str) -> bool {
 pub(crate) fn is_equivalent(one: &str, other: &str) -> bool {
     let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
     one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
+}
+
+/// Returns an image in short form: its tag and the first four digits of its digest.
+pub fn image_at(image: &str) -> String {
+    let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
+    format!("{}{digest}", clean(&short(image)))
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
 //! The pure core: data types and decisions, without IO, async code, a clock or a terminal.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
 #![deny(missing_docs)]
 
 pub mod admission;
@@ -11,6 +14,7 @@ pub mod export;
 pub mod finding;
 pub mod fuzzy;
 pub mod history;
+pub mod id;
 pub mod image;
 mod image_grammar;
 pub mod image_search;

@@ -27,7 +27,7 @@ pub fn places(image: &str) -> EditableFields {
 /// A ready and active manager on linux/amd64; its id is `NAME-id`.
 pub fn node(name: &str) -> Node {
     Node {
-        id: format!("{name}-id"),
+        id: format!("{name}-id").into(),
         hostname: name.to_owned(),
         role: Role::Manager,
         leader: false,
@@ -49,7 +49,7 @@ pub fn node(name: &str) -> Node {
 /// A healthy replicated service with one task; its id is `NAME-id`, and its last update is an hour ago.
 pub fn service(name: &str, image: &str) -> Service {
     Service {
-        id: format!("{name}-id"),
+        id: format!("{name}-id").into(),
         name: name.to_owned(),
         index: 10,
         created: Some(Time(NOW.0 - 86_400_000)),
@@ -95,7 +95,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         id: id.to_owned(),
         service: service.id.as_str().into(),
         slot: Some(1),
-        node: Some(format!("{node}-id")),
+        node: Some(format!("{node}-id").into()),
         image: service.image().into(),
         places: std::sync::Arc::new(service.places.clone()),
         reserved: None,

@@ -1,5 +1,6 @@
 //! Selectors: resolves the names that a person types to groups, members and services.
 
+use crate::id::NodeId;
 use crate::plan::Scope;
 use crate::swarm::{GroupKey, GroupKind, Node, member_of};
 use crate::world::World;
@@ -88,15 +89,15 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
 ///
 /// # Errors
 /// If no node or several nodes have the name.
-pub fn node(world: &World, name: &str) -> Result<String, NameMatchError> {
-    let ids = |fits: &dyn Fn(&Node) -> bool| -> Vec<String> {
+pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
+    let ids = |fits: &dyn Fn(&Node) -> bool| -> Vec<NodeId> {
         world.nodes.values().filter(|node| fits(node)).map(|node| node.id.clone()).collect()
     };
     let mut found = ids(&|node| node.hostname == name || node.id == name);
     if found.is_empty() && !name.is_empty() {
         found = ids(&|node| node.id.starts_with(name));
     }
-    one(name, found, String::clone).unwrap_or_else(|| {
+    one(name, found, NodeId::to_string).unwrap_or_else(|| {
         let mut known: Vec<String> = world.nodes.values().map(|node| node.hostname.clone()).collect();
         known.sort();
         known.truncate(12);

@@ -25,6 +25,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
+use crate::id::{NodeId, ServiceId};
+use crate::plan::{EditedObject, Target};
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
@@ -55,12 +57,12 @@ pub struct World {
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
     /// Nodes by id.
-    pub nodes: BTreeMap<String, Node>,
+    pub nodes: BTreeMap<NodeId, Node>,
     /// Services by id.
-    pub services: BTreeMap<String, Service>,
-    tasks: BTreeMap<String, ServiceTasks>,
+    pub services: BTreeMap<ServiceId, Service>,
+    tasks: BTreeMap<ServiceId, ServiceTasks>,
     /// The node whose tasks were read last, with all of them and the time.
-    on_node: Option<(String, Vec<Task>, Time)>,
+    on_node: Option<(NodeId, Vec<Task>, Time)>,
     /// What was seen of tasks that the engine may have forgotten.
     memory: TaskMemory,
     crashes: SeenCrashes,
@@ -68,7 +70,7 @@ pub struct World {
     former: FormerServices,
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
-    groups: BTreeMap<GroupKey, Vec<String>>,
+    groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: BTreeMap<String, GroupHistory>,
     /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
     events: Option<Vec<ExternalEvent>>,
@@ -86,7 +88,7 @@ pub struct World {
     /// Set while a service came, went or moved to another group since the groups were made.
     groups_are_old: bool,
     /// The time up to which services were assessed only because it passes, and the last of them.
-    assessed_for_time: Option<(Time, String)>,
+    assessed_for_time: Option<(Time, ServiceId)>,
 }
 
 impl World {
@@ -241,7 +243,7 @@ impl World {
     }
 
     /// Iterates over the groups with the ids of their services, sorted by member and name.
-    pub fn groups(&self) -> impl Iterator<Item = (&GroupKey, &[String])> {
+    pub fn groups(&self) -> impl Iterator<Item = (&GroupKey, &[ServiceId])> {
         self.groups.iter().map(|(key, ids)| (key, ids.as_slice()))
     }
 
@@ -251,22 +253,22 @@ impl World {
     }
 
     /// Returns the ids of a group's services, in the order of [`World::members`].
-    pub fn member_ids(&self, group: &GroupKey) -> &[String] {
+    pub fn member_ids(&self, group: &GroupKey) -> &[ServiceId] {
         self.groups.get(group).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the health of a service, by its id; `None` for an unknown service.
-    pub fn health(&self, service: &str) -> Option<&Health> {
+    pub fn health(&self, service: &ServiceId) -> Option<&Health> {
         self.health.get(service)
     }
 
     /// Returns the state of a service, by its id; `Unknown` for an unknown service.
-    pub fn state(&self, service: &str) -> HealthState {
+    pub fn state(&self, service: &ServiceId) -> HealthState {
         self.health(service).map_or(HealthState::Unknown, |health| health.state)
     }
 
     /// Returns the known tasks of a service, by its id: the running ones, or all once its history was read.
-    pub fn tasks(&self, service: &str) -> &[Task] {
+    pub fn tasks(&self, service: &ServiceId) -> &[Task] {
         self.tasks.get(service).map_or(&[], |known| &known.tasks)
     }
 
@@ -281,7 +283,7 @@ impl World {
     }
 
     /// Returns whether the task history of a service was read.
-    pub fn knows_history(&self, service: &str) -> bool {
+    pub fn knows_history(&self, service: &ServiceId) -> bool {
         self.tasks.get(service).is_some_and(|known| known.history_at.is_some())
     }
 
@@ -303,6 +305,15 @@ impl World {
     /// Returns the name of a task's service; its id if the service is gone.
     pub fn service_name<'a>(&'a self, task: &'a Task) -> &'a str {
         self.services.get(task.service.as_str()).map_or(&task.service, |service| &service.name)
+    }
+
+    /// Returns the service or node that a step acts on, if it exists.
+    pub(crate) fn object(&self, target: Target<'_>) -> Option<EditedObject<'_>> {
+        match target {
+            Target::Service(id) => self.services.get(id).map(EditedObject::Service),
+            Target::Node(id) => self.nodes.get(id).map(EditedObject::Node),
+            Target::Nothing => None,
+        }
     }
 
     /// Returns the service with this name.

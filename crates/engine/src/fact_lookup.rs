@@ -170,17 +170,17 @@ impl Cluster {
     /// # Errors
     /// Fails if the cluster does not answer; the failure of a registry is a fact.
     pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
-        let ids = wants.iter().filter_map(|want| match want {
-            FactQuery::Record(id) | FactQuery::Tasks(id) => Some(id.clone()),
-            _ => None,
-        });
-        let ids: Vec<String> = ids.collect();
+        let changes =
+            wants.iter().filter_map(|want| if let FactQuery::Record(id) = want { Some(id.clone()) } else { None });
+        let services =
+            wants.iter().filter_map(|want| if let FactQuery::Tasks(id) = want { Some(id.clone()) } else { None });
+
         let (seen, learned) = (|seen| Answer::Observed(vec![seen]), Answer::Learned);
         let Some(want) = wants.first() else { return Ok(Answer::Observed(Vec::new())) };
         Ok(match want {
-            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&ids).await?),
+            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&Vec::from_iter(changes)).await?),
             FactQuery::Tasks(_) => {
-                let all = histories_of(&self.docker, &ids).await?.into_iter();
+                let all = histories_of(&self.docker, &Vec::from_iter(services)).await?.into_iter();
                 Answer::Observed(all.map(|(service, tasks)| Observation::Tasks { service, tasks }).collect())
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),

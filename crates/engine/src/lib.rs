@@ -1,5 +1,7 @@
 //! Docker engines, registries, credentials and the journal; a cluster, which is one handle over all of them;
 //! and the use cases of that handle: observe, resolve, execute. Depends on the core crate only.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
 pub mod clock;
 pub mod cluster;

@@ -1,7 +1,10 @@
 //! The console without its terminal: configuration, state, update and view. No clock, no IO, no async.
 //!
 //! Imports point one way: [`app`] knows the [`screens`] and [`dialogs`], these know the [`widgets`], and all know the [`model`].
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
+#![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
 pub mod action;
 pub mod app;
 mod clipboard;

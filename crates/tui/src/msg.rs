@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
+use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::image::Digest;
 use pinnace_core::logs::{LogEntry, LogNews};
 use pinnace_core::recording::Recording;
@@ -122,7 +123,7 @@ pub enum Msg {
         /// The plan's id.
         plan: String,
         /// The change's id.
-        change: String,
+        change: ChangeId,
     },
     /// The refusal to apply a plan or to take over a change; nothing was posted.
     ChangeRefused {
@@ -141,7 +142,7 @@ pub enum Msg {
     ChangeEnded {
         cluster: ClusterId,
         /// The change's id.
-        change: String,
+        change: ChangeId,
         /// The outcome, in one line.
         text: String,
     },
@@ -149,7 +150,7 @@ pub enum Msg {
     ChangeEvent {
         cluster: ClusterId,
         /// The change's id.
-        change: String,
+        change: ChangeId,
         event: ChangeEvent,
     },
     /// Confirmation that other credentials are used for a registry from now on; only the answers to later
@@ -171,9 +172,9 @@ pub enum Effect {
     Poll {
         cluster: ClusterId,
         /// Ids of the services in view.
-        in_view: Vec<String>,
+        in_view: Vec<ServiceId>,
         /// The id of the node whose screen is open.
-        node: Option<String>,
+        node: Option<NodeId>,
         /// True while counts are read every few seconds, not every minute.
         at_keys: bool,
     },
@@ -200,7 +201,7 @@ pub enum Effect {
         /// The number of the reading, for the answers.
         log: u64,
         /// The ids of the services.
-        services: Vec<String>,
+        services: Vec<ServiceId>,
         /// The time of the first line; `None` begins with the last lines of each task.
         since: Option<Time>,
     },
@@ -258,7 +259,7 @@ pub enum Effect {
     OperatorCommand {
         cluster: ClusterId,
         /// The change's id.
-        change: String,
+        change: ChangeId,
         order: OperatorCommand,
     },
     /// Uses these credentials for a registry from now on, in this process only; answered by [`Msg::LoggedIn`].

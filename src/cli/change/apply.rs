@@ -18,8 +18,9 @@ use pinnace_core::change::{
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, Scope};
-use pinnace_core::plan::{Plan, PlanKind, Unit, UnitObject};
+use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, Scope, Target};
+use pinnace_core::plan::{Plan, PlanKind, Step};
+use pinnace_core::problem::Problem;
 use pinnace_core::selector;
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
@@ -237,23 +238,25 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
 fn failures(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     let units = plan.units.iter().zip(&progress.units);
     let failed = units.filter_map(|(unit, progress)| Some((unit, progress.failure.as_ref()?)));
-    failed.map(|(unit, (why, hint))| serde_json::json!({ "service": unit.service, "why": why, "hint": hint })).collect()
+    failed
+        .map(|(unit, Problem { why, hint })| serde_json::json!({ "service": unit.name, "why": why, "hint": hint }))
+        .collect()
 }
 
 /// Lists the notes of all units, for JSON.
 fn notes(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     let units = plan.units.iter().zip(&progress.units);
     let notes = units.flat_map(|(unit, progress)| progress.notes.iter().map(move |note| (unit, note)));
-    notes.map(|(unit, note)| serde_json::json!({ "service": unit.service, "note": note })).collect()
+    notes.map(|(unit, note)| serde_json::json!({ "service": unit.name, "note": note })).collect()
 }
 
 /// Lists the steps of each unit's last direction with their durations in seconds, for JSON.
 fn steps(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     let units = plan.units.iter().zip(&progress.units);
     let steps = units.flat_map(|(unit, progress)| progress.steps().into_iter().map(move |step| (unit, step)));
-    let told = |(unit, (phase, at, took)): (&Unit, (UnitStep, Time, Option<Duration>))| {
+    let told = |(unit, (phase, at, took)): (&Step, (UnitStep, Time, Option<Duration>))| {
         let seconds = took.map(|took| took.as_secs_f64());
-        serde_json::json!({ "service": unit.service, "step": phase.label(), "at": at, "seconds": seconds })
+        serde_json::json!({ "service": unit.name, "step": phase.label(), "at": at, "seconds": seconds })
     };
     steps.map(told).collect()
 }
@@ -296,17 +299,15 @@ fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcom
         RunOutcome::Ended(ChangeState::Done | ChangeState::RolledBackByUser) => {}
         RunOutcome::Ended(_) => {
             if let Some(unit) = failed.and_then(|at| plan.units.get(at)) {
-                out.note(&match unit.object {
-                    UnitObject::Service => {
-                        let group = &plan.group;
-                        format!(
-                            "what next: `pinnace status {group}{cluster}`; `docker service ps --no-trunc {}`",
-                            unit.service
-                        )
+                let (group, name) = (&plan.group, &unit.name);
+                out.note(&match unit.target() {
+                    Target::Service(_) => {
+                        format!("what next: `pinnace status {group}{cluster}`; `docker service ps --no-trunc {name}`")
                     }
-                    UnitObject::Node => {
-                        format!("what next: `pinnace status{cluster}`; `docker node ps --no-trunc {}`", unit.service)
+                    Target::Node(_) => {
+                        format!("what next: `pinnace status{cluster}`; `docker node ps --no-trunc {name}`")
                     }
+                    Target::Nothing => format!("what next: `pinnace status {group}{cluster}`"),
                 });
             }
             // Without the change, the whole group would go back, with services that the change did not touch.
@@ -334,7 +335,7 @@ struct EventPrinter {
 
 impl EventPrinter {
     fn event(&mut self, out: &Out, plan: &Plan, event: &ChangeEvent, progress: &Progress) {
-        let name = |unit: usize| plan.units.get(unit).map_or("", |unit| unit.service.as_str());
+        let name = |unit: usize| plan.units.get(unit).map_or("", |unit| unit.name.as_str());
         let text = match &event.kind {
             ChangeEventKind::Begun { seq, by, .. } => format!("change {seq} of {}, by {by}", plan.group),
             ChangeEventKind::Unit { unit, state } => {

@@ -5,6 +5,7 @@ use super::planning::PlanWithInput;
 use crate::cli::args::{NodeVerb, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
+use pinnace_core::id::NodeId;
 use pinnace_core::plan::{Goal, NodeAction};
 use pinnace_core::selector;
 
@@ -20,7 +21,7 @@ pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
     };
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let mut ids: Vec<String> = Vec::new();
+    let mut ids: Vec<NodeId> = Vec::new();
     for name in &how.nodes {
         let id = selector::node(&world, name)?;
         if !ids.contains(&id) {

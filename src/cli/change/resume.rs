@@ -116,14 +116,14 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
     let rows: Vec<Vec<String>> = record
         .plan
         .active()
-        .map(|(at, unit)| vec![format!("  {}", state(at)), unit.service.clone(), out::edit(unit)])
+        .map(|(at, unit)| vec![format!("  {}", state(at)), unit.name.clone(), out::edit(unit)])
         .collect();
     out.table(&rows);
     for (at, unit) in plan.active() {
         if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.units.get(at)) {
             out.line(&contradiction_note(unit, unit_progress.state));
         } else if edited.contains(&at) {
-            out.line(&format!("another client changed {} since", unit.service));
+            out.line(&format!("another client changed {} since", unit.name));
         }
     }
     for (flag, effect) in choices {

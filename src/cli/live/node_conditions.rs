@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::cli::connect::session::Session;
 use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
+use pinnace_core::id::NodeId;
 use pinnace_core::node_report::node_report_queries;
 use pinnace_core::registry::Facts;
 use pinnace_core::swarm::Node;
@@ -17,8 +18,8 @@ const NODES: usize = 20;
 
 /// Returns the conditions of the nodes that are down, drained or paused, by id, with the origin as far as journal and local
 /// log know it.
-pub async fn read(session: &Session, world: &mut World) -> BTreeMap<String, Vec<NodeCondition>> {
-    let idle: Vec<String> =
+pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<NodeCondition>> {
+    let idle: Vec<NodeId> =
         world.nodes.values().filter(|node| !node.takes_tasks()).map(|node| node.id.clone()).collect();
     if idle.is_empty() {
         return BTreeMap::new();
@@ -47,14 +48,14 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<String, Vec<
 }
 
 /// Reads the tasks of a node, and what else its report needs to say what became of them.
-pub async fn read_tasks(session: &Session, world: &mut World, id: &str) {
+pub async fn read_tasks(session: &Session, world: &mut World, id: &NodeId) {
     read_stored_tasks(session, world, id).await;
     // What cannot be read is unknown, and no reason to fail.
     let _ = session.cluster.learn(&node_report_queries(world, id), world, &mut Facts::default()).await;
 }
 
 /// Reads all stored tasks of a node into the world, which keeps those of one node at a time.
-async fn read_stored_tasks(session: &Session, world: &mut World, id: &str) {
+async fn read_stored_tasks(session: &Session, world: &mut World, id: &NodeId) {
     if let Ok(tasks) = session.cluster.docker.tasks(TaskFilter::On(id)).await {
         let now = session.cluster.docker.clock().now();
         world.apply(Observation::OnNode { node: id.to_owned(), tasks }, now);

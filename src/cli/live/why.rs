@@ -5,6 +5,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TargetSearch, way_back};
+use pinnace_core::id::NodeId;
 use pinnace_core::node_report::{describe_moves, node_report};
 use pinnace_core::placement_diagnosis::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
@@ -66,7 +67,7 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
 }
 
 /// Prints what became of the tasks of a node that was drained or is down; exit code 1 if services lack something since.
-async fn of_node(session: &Session, world: &mut World, id: &str, json: bool) -> Result<Exit, Failure> {
+async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) -> Result<Exit, Failure> {
     node_conditions::read(session, world).await;
     node_conditions::read_tasks(session, world, id).await;
     let now = session.cluster.docker.clock().now();

@@ -7,9 +7,10 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
 use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, UnitState};
-use pinnace_core::plan::{Scope, Unit};
+use pinnace_core::plan::{Scope, SpecImage, Step};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::registry::Facts;
 use pinnace_core::sanitize::clean;
@@ -145,14 +146,15 @@ pub fn change(entry: &ChangeEntry) -> HistoryChange {
 }
 
 /// Converts a unit of a change for output.
-fn unit(unit: &Unit, state: UnitState) -> HistoryUnit {
-    let (value_before, value_after) = unit.value_edit().unzip();
+fn unit(unit: &Step, state: UnitState) -> HistoryUnit {
+    let (value_before, value_after) = unit.plain_values().map(|values| (values.from, values.to)).unzip();
+    let of = unit.service();
     HistoryUnit {
-        service: unit.service.clone(),
+        service: unit.name.clone(),
         member: unit.member.clone(),
         action: unit.action_str().to_owned(),
-        from: unit.from.clone(),
-        to: unit.to.clone(),
+        from: of.map_or_else(|| SpecImage::new(""), |of| of.from.clone()),
+        to: of.map_or_else(|| SpecImage::new(""), |of| of.to.clone()),
         value_before,
         value_after,
         outcome: state.label().to_owned(),
@@ -214,7 +216,7 @@ fn details(out: &Out, change: &HistoryChange, offset: i32) {
 }
 
 /// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
-pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<String, LoggedChange> {
+pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId, LoggedChange> {
     let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
     let (events, warnings) = match log.load().await {
         Ok(loaded) => (loaded.events, loaded.warnings),
@@ -247,10 +249,10 @@ async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey
 
 fn concerns(change: &LoggedChange, scope: &Scope) -> bool {
     let mut units = change.prepared.iter().flat_map(|record| &record.plan.units);
-    *scope == Scope::Group || units.any(|unit| scope.names(&unit.member, &unit.service))
+    *scope == Scope::Group || units.any(|unit| scope.names(&unit.member, &unit.name))
 }
 
-fn local_change(id: &str, change: &LoggedChange) -> HistoryChange {
+fn local_change(id: &ChangeId, change: &LoggedChange) -> HistoryChange {
     let plan = change.prepared.as_ref().map(|record| &record.plan);
     let state = |at: usize| change.units.get(&at).copied().unwrap_or(UnitState::Untouched);
     let units = plan.iter().flat_map(|plan| plan.units.iter().enumerate());

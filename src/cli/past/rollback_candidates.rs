@@ -53,7 +53,7 @@ fn image(one: &RollbackCandidate, facts: &Facts) -> HistoryCandidate {
         available: if pullable == Pullable::Pending { "unknown".to_owned() } else { pullable.label().to_owned() },
         nodes: one.nodes.clone(),
         source: one.source.label().to_owned(),
-        change: one.source.change().map(str::to_owned),
+        change: one.source.change().cloned(),
     }
 }
 
@@ -77,7 +77,7 @@ pub fn text(out: &Out, service: &str, images: &[HistoryCandidate], now: Time) {
             format!("{}{}", one.result.replace('-', " "), ran.unwrap_or_default()),
             one.available.clone(),
             one.nodes.join(","),
-            one.change.clone().unwrap_or_else(|| one.source.clone()),
+            one.change.as_deref().unwrap_or(&one.source).to_owned(),
         ]
     }));
     out.table(&rows);

@@ -65,7 +65,7 @@ fn to_two() -> Vec<SpecEdit> {
 async fn a_change_lands() {
     let sim = sim();
     let docker = docker_on(&sim, None);
-    let revision = docker.get_for_update("app").await.unwrap();
+    let revision = docker.get_for_update(&"app".into()).await.unwrap();
     docker.post(&revision, &to_two(), Direction::Forward, &UpdateCredentials::Stored).await.unwrap();
     assert!(
         docker
@@ -78,7 +78,7 @@ async fn a_change_lands() {
     sleep(Duration::from_secs(30)).await;
     let service = docker.service("app").await.unwrap();
     assert_eq!(service.update.unwrap().state, UpdateState::Completed);
-    assert_eq!(docker.get_for_update("app").await.unwrap().edit_state(&to_two()), SpecEditState::After);
+    assert_eq!(docker.get_for_update(&"app".into()).await.unwrap().edit_state(&to_two()), SpecEditState::After);
 }
 
 #[tokio::test(start_paused = true)]
@@ -99,18 +99,18 @@ async fn a_500_whose_write_is_applied_later() {
     let sim = sim();
     let docker = docker_on(&sim, None);
     fault(&sim, json!({ "kind": "writes-hang", "seconds": 20, "applied_after": 11, "count": 1 }));
-    let revision = docker.get_for_update("app").await.unwrap();
+    let revision = docker.get_for_update(&"app".into()).await.unwrap();
     let began = Instant::now();
     let refused = docker.post(&revision, &to_two(), Direction::Forward, &UpdateCredentials::Stored).await.unwrap_err();
     assert_eq!((refused.status(), began.elapsed().as_secs()), (Some(500), 20));
     assert!(refused.to_string().contains("context deadline exceeded"));
     assert_eq!(
-        docker.get_for_update("app").await.unwrap().edit_state(&to_two()),
+        docker.get_for_update(&"app".into()).await.unwrap().edit_state(&to_two()),
         SpecEditState::Before,
         "reads are green all the while"
     );
     sleep(Duration::from_secs(12)).await;
-    assert_eq!(docker.get_for_update("app").await.unwrap().edit_state(&to_two()), SpecEditState::After);
+    assert_eq!(docker.get_for_update(&"app".into()).await.unwrap().edit_state(&to_two()), SpecEditState::After);
 }
 
 #[tokio::test(start_paused = true)]
@@ -118,11 +118,11 @@ async fn a_fence_keeps_a_late_write_out() {
     let sim = sim();
     let docker = docker_on(&sim, None);
     fault(&sim, json!({ "kind": "writes-hang", "seconds": 20, "applied_after": 11, "count": 1 }));
-    let revision = docker.get_for_update("app").await.unwrap();
+    let revision = docker.get_for_update(&"app".into()).await.unwrap();
     docker.post(&revision, &to_two(), Direction::Forward, &UpdateCredentials::Stored).await.unwrap_err();
     docker.post_as_read(&revision).await.unwrap();
     sleep(Duration::from_secs(60)).await;
-    assert_eq!(docker.get_for_update("app").await.unwrap().edit_state(&to_two()), SpecEditState::Before);
+    assert_eq!(docker.get_for_update(&"app".into()).await.unwrap().edit_state(&to_two()), SpecEditState::Before);
 }
 
 #[tokio::test(start_paused = true)]
@@ -156,7 +156,7 @@ async fn a_body_that_stops_in_the_middle() {
 async fn somebody_else_is_quicker() {
     let sim = sim();
     let docker = docker_on(&sim, None);
-    let revision = docker.get_for_update("app").await.unwrap();
+    let revision = docker.get_for_update(&"app".into()).await.unwrap();
     fault(&sim, json!({ "kind": "meddle", "service": "app", "label": "by=somebody", "before_write": 0 }));
     assert!(
         docker
@@ -165,7 +165,7 @@ async fn somebody_else_is_quicker() {
             .unwrap_err()
             .is_out_of_sequence()
     );
-    let revision = docker.get_for_update("app").await.unwrap();
+    let revision = docker.get_for_update(&"app".into()).await.unwrap();
     assert_eq!(revision.service.label("by"), Some("somebody"));
     docker.post(&revision, &to_two(), Direction::Forward, &UpdateCredentials::Stored).await.unwrap();
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::swarm::{EditableFields, Service, TaskState};
@@ -162,7 +163,7 @@ async fn a_change_and_its_way_back() {
     // The engine moves the index right after a service was created, without a client's
     // write: wait until it stops moving.
     tokio::time::sleep(Duration::from_millis(500)).await;
-    let revision = one.get_for_update(&name).await.unwrap();
+    let revision = one.get_for_update(&name.as_str().into()).await.unwrap();
     let places = revision.service.places.clone();
     assert_eq!(places.platforms.path, "/TaskTemplate/Placement");
     let platforms = json!({"Platforms": [{"Architecture": "amd64", "OS": "linux"}]});
@@ -176,18 +177,22 @@ async fn a_change_and_its_way_back() {
     let again = one.post(&revision, &edits, Direction::Forward, &UpdateCredentials::Stored).await.unwrap_err();
     assert!(again.is_out_of_sequence() && !again.is_final(), "{again}");
     let there = until("the change on the other manager", async || {
-        other.get_for_update(&made.id).await.ok().filter(|revision| revision.edit_state(&edits) == SpecEditState::After)
+        other
+            .get_for_update(&made.id.as_str().into())
+            .await
+            .ok()
+            .filter(|revision| revision.edit_state(&edits) == SpecEditState::After)
     })
     .await;
     assert_eq!(there.service.rest, revision.service.rest);
     assert_eq!(there.service.previous, Some(ran(&places)));
     until("the rollout", async || {
-        let service = other.services(Some(std::slice::from_ref(&made.id))).await.ok()?.pop()?;
+        let service = other.services(Some(std::slice::from_ref(&made.id.as_str().into()))).await.ok()?.pop()?;
         (service.update?.state.as_str() == "completed").then_some(())
     })
     .await;
     let back = until("the way back", async || {
-        let revision = other.get_for_update(&made.id).await.ok()?;
+        let revision = other.get_for_update(&made.id.as_str().into()).await.ok()?;
         other.post(&revision, &edits, Direction::Back, &UpdateCredentials::Stored).await.ok()
     })
     .await;
@@ -203,17 +208,17 @@ async fn the_fence() {
     let docker = docker(&sockets[0], false);
     let name = unique("fence");
     let made = Made::new(&sockets[0], &spec(&name, &good_image(&docker).await));
-    let ids = [made.id.clone()];
+    let ids = [ServiceId::from(made.id.clone())];
     let running = async || {
         let tasks = docker.tasks(TaskFilter::RunningOf(&ids)).await.ok()?;
         tasks.into_iter().find(|task| task.state == TaskState::Running)
     };
     let first = until("a task", running).await;
-    let revision = docker.get_for_update(&name).await.unwrap();
+    let revision = docker.get_for_update(&name.as_str().into()).await.unwrap();
     docker.post_as_read(&revision).await.unwrap();
     let late = docker.post_as_read(&revision).await.unwrap_err();
     assert!(late.is_out_of_sequence(), "{late}");
-    let fenced = docker.get_for_update(&name).await.unwrap();
+    let fenced = docker.get_for_update(&name.as_str().into()).await.unwrap();
     assert!(fenced.index() > revision.index() && fenced.service.rest == revision.service.rest);
     tokio::time::sleep(Duration::from_secs(2)).await;
     assert_eq!(running().await.map(|task| task.id), Some(first.id));
@@ -301,14 +306,14 @@ async fn observing() {
     assert!(made_at.elapsed() < Duration::from_secs(2));
     let error = until("the task's error", async || {
         let world = world.lock().unwrap();
-        world.health(&made.id).and_then(|health| health.error.clone())
+        world.health(&made.id.as_str().into()).and_then(|health| health.error.clone())
     })
     .await;
     assert!(error.text.starts_with("No such image"), "{error:?}");
-    assert!(world.lock().unwrap().knows_history(&made.id));
+    assert!(world.lock().unwrap().knows_history(&made.id.as_str().into()));
     let gone = made.id.clone();
     drop(made);
-    until("the row's end", async || (!world.lock().unwrap().services.contains_key(&gone)).then_some(())).await;
+    until("the row's end", async || (!world.lock().unwrap().services.contains_key(gone.as_str())).then_some(())).await;
     drop(attention);
     observer.await.unwrap();
 }

@@ -63,7 +63,7 @@ fn a_record() {
     let written = config(RECORD);
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert_eq!((record.plan.group.clone(), record.plan.parent, record.plan.kind), (storefront(), 6, PlanKind::Pin));
-    assert_eq!(record.plan.units[0].edits[1].before, None);
+    assert_eq!(record.plan.units[0].edits()[1].before, None);
     let read = serde_json::to_value(&record).unwrap();
     assert!(keeps(&written.data, &read), "what a later version added is kept too: {read:#}");
 }

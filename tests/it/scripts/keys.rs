@@ -1,5 +1,6 @@
 //! The console without a terminal: keys go in, messages and effects run in the same loop, frames come out as text.
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::settings::WriteProtection;
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::update::update;
@@ -154,10 +155,16 @@ impl Desk {
     /// Returns what the console shows of each service: name, image, state, running and wanted tasks.
     pub(super) fn services(&self) -> Vec<(String, String, String, u64, u64)> {
         let world = &self.state.model.clusters[ClusterId::FIRST].world;
-        let row = |(id, service): (&String, &pinnace_core::swarm::Service)| {
+        let row = |(id, service): (&ServiceId, &pinnace_core::swarm::Service)| {
             let (running, desired) =
-                world.health(id).map(|health| (health.running, health.desired)).unwrap_or_default();
-            (service.name.clone(), service.image().to_owned(), format!("{:?}", world.state(id)), running, desired)
+                world.health(&id.as_str().into()).map(|health| (health.running, health.desired)).unwrap_or_default();
+            (
+                service.name.clone(),
+                service.image().to_owned(),
+                format!("{:?}", world.state(&id.as_str().into())),
+                running,
+                desired,
+            )
         };
         let mut rows: Vec<_> = world.services.iter().map(row).collect();
         rows.sort();

@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::image::{digest_of, short};
+use crate::id::ServiceId;
+use crate::image::image_at;
 use crate::journal::{ChangeState, Direction, GroupHistory, UnitState};
-use crate::plan::{NodeAction, Plan, PlanKind, Unit, UnitObject};
-use crate::sanitize::clean;
+use crate::plan::{ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, Values};
 use crate::time::{Time, age};
 
 use super::event::OperatorCommand;
@@ -37,32 +37,17 @@ pub struct CommandContext<'a> {
     pub offset: i32,
 }
 
-/// Returns a unit's member name, with the host if only that tells the instances of a member apart. A new task of any other
-/// service can run elsewhere.
-pub fn unit_name(unit: &Unit) -> String {
-    let member = clean(&unit.member);
-    let is_one = !unit.node.is_empty() && !unit.node.contains(',');
-    if is_one && !unit.service.ends_with(&unit.member) { format!("{member} on {}", clean(&unit.node)) } else { member }
-}
-
-/// Returns an image in short form: its tag and the first four digits of its digest.
-pub fn image_at(image: &str) -> String {
-    let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
-    format!("{}{digest}", clean(&short(image)))
-}
-
 /// Says which value a unit's service or node has, where the journal says otherwise and nobody carries the change out.
-pub fn contradiction_note(unit: &Unit, state: UnitState) -> String {
-    let images = || (image_at(&unit.from.image), image_at(&unit.to.image));
-    let (name, (from, to)) = (unit_name(unit), unit.value_edit().unwrap_or_else(images));
+pub fn contradiction_note(unit: &Step, state: UnitState) -> String {
+    let (name, Values { from, to }) = (unit.short_name(), unit.values(image_at));
     match state {
         UnitState::Untouched => format!("{name} has {to} already: another client set it"),
         UnitState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
         // Of several edits of a node, the last can be reversed to the value before the first.
-        UnitState::Done | UnitState::Failed if unit.object == UnitObject::Node => {
+        UnitState::Done | UnitState::Failed if unit.node().is_some() => {
             format!("{name} is no longer at {to}: its update was reversed")
         }
-        _ if unit.object == UnitObject::Node => {
+        _ if unit.node().is_some() => {
             format!("{name} is not at {to}: its update was not carried out, or was reversed")
         }
         UnitState::Done | UnitState::Failed => format!("{name} has {from} again: its update was reversed"),
@@ -85,7 +70,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             let rest =
                 if parts.is_empty() { "end the change: no unit is left".to_owned() } else { parts.join(", then ") };
             match past.and_then(|at| plan.units.get(at)) {
-                Some(unit) => format!("keep {} as is, and {rest}", unit_name(unit)),
+                Some(unit) => format!("keep {} as is, and {rest}", unit.short_name()),
                 None => rest,
             }
         }
@@ -99,7 +84,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else if back.is_empty() && plan.kind == PlanKind::Nodes {
                 "end the change: no node was changed".to_owned()
             } else if back.is_empty() {
-                let is_image = plan.active().all(|(_, unit)| unit.edits_image());
+                let is_image = plan.active().all(|(_, unit)| unit.image().is_some());
                 format!("end the change: no unit has the new {}", if is_image { "image" } else { "value" })
             } else if plan.active().any(|(_, unit)| unit.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
@@ -113,23 +98,23 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
 }
 
 /// Returns the units that a change would bring to their targets, and what it does at a service that another client changed.
-fn to_continue(offered: CommandContext<'_>) -> (Vec<&Unit>, Option<String>) {
+fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let is_left = |at: usize| {
         let state = progress.units.get(at).map_or(UnitState::Untouched, |unit| unit.state);
         matches!(state, UnitState::Untouched | UnitState::Updating | UnitState::RollingBack) && past != Some(at)
     };
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
-    let mut left: Vec<(usize, &Unit)> = plan.active().filter(|(at, _)| is_left(*at)).collect();
+    let mut left: Vec<(usize, &Step)> = plan.active().filter(|(at, _)| is_left(*at)).collect();
     let mut stop = None;
     if let Some(first) = left.iter().position(|(at, _)| stops(*at)) {
-        let name = unit_name(left[first].1);
+        let name = left[first].1.short_name();
         let mut later = String::new();
         if plan.is_rollback() {
             // A rollback passes that service, and comes back to it at its end.
             left.retain(|(at, _)| !stops(*at));
         } else {
-            let names: Vec<String> = left.drain(first..).skip(1).map(|(_, unit)| unit_name(unit)).collect();
+            let names: Vec<String> = left.drain(first..).skip(1).map(|(_, unit)| unit.short_name()).collect();
             later = if names.is_empty() { later } else { format!(", and {} would be left as is", names.join(", ")) };
         }
         stop = Some(if offered.asks {
@@ -142,42 +127,43 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Unit>, Option<String>) {
 }
 
 /// Keeps the first unit of each service or node.
-fn once(mut units: Vec<&Unit>) -> Vec<&Unit> {
+fn once(mut units: Vec<&Step>) -> Vec<&Step> {
     let mut seen = BTreeSet::new();
-    units.retain(|unit| seen.insert(&unit.service_id));
+    units.retain(|unit| seen.insert(unit.target()));
     units
 }
 
 /// Describes units that move, grouped by image or other value: `bring n2, n3 to 1.6@ab12 (ran at least 9d)`.
-fn listed(direction: Direction, units: &[&Unit], offered: CommandContext<'_>) -> String {
+fn listed(direction: Direction, units: &[&Step], offered: CommandContext<'_>) -> String {
     let is_forward = direction == Direction::Forward;
-    if units.iter().any(|unit| unit.removes_node()) {
-        let names = units.iter().map(|unit| unit_name(unit)).collect::<Vec<_>>().join(", ");
+    if units.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
+        let names = units.iter().map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
         return if is_forward { format!("remove {names}") } else { format!("end the change: {names} cannot return") };
     }
     let verb = if is_forward { "bring" } else { "return" };
     // A redeploy keeps the image, and its way back restarts the tasks once more.
-    let is_restart = |unit: &&&Unit| unit.edits_image() && unit.from.image == unit.to.image;
-    let restarts = units.iter().filter(is_restart).map(|unit| unit_name(unit)).collect::<Vec<_>>().join(", ");
+    let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::keeps_image);
+    let restarts = units.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
     let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
     let mut parts: Vec<(String, Vec<String>)> = Vec::new();
     for unit in units.iter().filter(|unit| !is_restart(unit)) {
-        let target = if let Some((from, to)) = unit.value_edit() {
-            if is_forward { to } else { from }
-        } else {
-            let image = if is_forward { &unit.to.image } else { &unit.from.image };
+        let target = if let Some(step) = unit.image() {
+            let image = step.toward(direction);
             let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
             let fared = if !is_forward && has_run() {
                 Some("may not read the data that the newer server wrote".to_owned())
-            } else if !is_forward && unit.from_failed {
+            } else if !is_forward && step.fared.failed {
                 Some("was failing".to_owned())
             } else {
-                fared(offered.history, offered.progress.seq, unit, image, offered.offset)
+                fared(offered.history, offered.progress.seq, &step.service, image, offered.offset)
             };
             format!("{}{}", image_at(image), fared.map(|fared| format!(" ({fared})")).unwrap_or_default())
+        } else {
+            let Values { from, to } = unit.values(image_at);
+            if is_forward { to } else { from }
         };
-        let name = unit_name(unit);
+        let name = unit.short_name();
         match parts.iter_mut().find(|(known, _)| *known == target) {
             Some((_, names)) => names.push(name),
             None => parts.push((target, vec![name])),
@@ -191,12 +177,11 @@ fn listed(direction: Direction, units: &[&Unit], offered: CommandContext<'_>) ->
 
 /// Describes how an image fared in a service, by the changes before number `before` that deployed it: `ran at least 9d`,
 /// `failed 03:12`. The newest of them decides. Returns `None` if that is not known.
-fn fared(history: &GroupHistory, before: u64, unit: &Unit, image: &str, offset: i32) -> Option<String> {
+fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, offset: i32) -> Option<String> {
     let (mut until, mut ran): (Option<Time>, Option<Duration>) = (None, None);
     for entry in history.newest_first() {
         let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
-        let found = plan.active().find(|(_, other)| other.service_id == unit.service_id && other.edits_image());
-        let Some((at, other)) = found else { continue };
+        let Some(PlacedImageStep { at, image: other, .. }) = plan.image_update(service) else { continue };
         if entry.slot.seq < before && other.to.image == image {
             let came = entry.slot.created?;
             match (entry.unit_state(at), entry.slot.labels.state) {
@@ -256,8 +241,10 @@ mod tests {
             let name = slot_name(&GroupKey::parse("stack/s").unwrap(), *seq);
             history.learn_slot(ChangeSlot::read("id", 1, at, &name, &labels).unwrap(), Time(0));
             let (v, change, plan) = (1, format!("c{seq}"), plan(change));
-            history
-                .learn_record(&change.clone(), Some(ChangeRecord { v, change, plan, extra: serde_json::Map::new() }));
+            history.learn_record(
+                &change.as_str().into(),
+                Some(ChangeRecord { v, change: change.into(), plan, extra: serde_json::Map::new() }),
+            );
         }
         let newest = history.newest().unwrap().clone();
         let plan = &newest.record.as_ref().unwrap().plan;
@@ -298,7 +285,7 @@ mod tests {
         ] {
             let mut progress = Progress::new(2);
             let mut plan = plan.clone();
-            plan.units[0].from_failed = units == "dp";
+            plan.units[0].image_mut().unwrap().fared.failed = units == "dp";
             for (unit, letter) in progress.units.iter_mut().zip(units.chars()) {
                 unit.state = UnitState::from_letter(letter).unwrap();
             }
@@ -356,7 +343,7 @@ mod tests {
         for (service, member, wanted) in [("shop_api", "api", "api"), ("storefront-n1-host-2", "n1", "n1 on host-2")] {
             let unit = json!({"service": service, "service_id": "", "member": member, "node": "host-2", "action": "new",
                 "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null}, "reasons": [], "rest": ""});
-            assert_eq!(unit_name(&serde_json::from_value(unit).unwrap()), wanted);
+            assert_eq!(serde_json::from_value::<Step>(unit).unwrap().short_name(), wanted);
         }
     }
 

@@ -1,9 +1,8 @@
 //! Conflicts with other clients that change a service during its update: what they did, and who they likely
 //! are.
 
-use super::unit_observation::UnitObservation;
 use crate::plan::counted_replicas;
-use crate::swarm::{COMPONENT, Node, RollbackOrigin, STACK_IMAGE, Service, ServiceMode};
+use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
 /// Describes what another client did to a service whose edited fields hold neither the original nor the
 /// target values. `target` is the image that the service should have.
@@ -58,13 +57,6 @@ pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
         ""
     };
     format!("{MEDDLED}{parts}: these edits are kept{blind}")
-}
-
-impl UnitObservation<'_> {
-    /// Returns whether a client requested the engine's rollback.
-    pub(super) fn is_asked_rollback(&self) -> bool {
-        self.service.rollback() == Some(RollbackOrigin::Client)
-    }
 }
 
 #[cfg(test)]

@@ -144,7 +144,7 @@ pub enum Question {
 impl Question {
     /// Describes the question for other clients, as the slot's summary line with the prefix [`WAITS`].
     pub fn describe(&self, plan: &Plan) -> String {
-        let name = |unit: &usize| plan.units.get(*unit).map_or("a unit", |unit| unit.service.as_str());
+        let name = |unit: &usize| plan.units.get(*unit).map_or("a unit", |unit| unit.name.as_str());
         let text = match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
             Self::Superseded { unit } => format!("another client changed {}", name(unit)),

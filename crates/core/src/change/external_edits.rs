@@ -2,24 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use super::event::UnitStep;
 use super::progress::{Progress, UnitProgress};
 use crate::journal::{ChangeEntry, Direction, UnitState};
-use crate::plan::{Plan, PlanKind, SpecEdit, Unit, UnitObject};
-use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, RollbackOrigin, Service, ServiceMode, UntouchedHash};
+use crate::plan::{EditedObject, HeldValues, Plan, PlanKind, Step};
 use crate::time::Time;
 use crate::world::World;
-
-/// The service or node that a unit edits, as last read.
-#[derive(Clone, Copy, Debug)]
-pub enum EditedObject<'a> {
-    /// The service that gets another image or number of tasks.
-    Service(&'a Service),
-    /// The node that gets another availability or role, or is removed.
-    Node(&'a Node),
-}
 
 /// Returns the units whose services or nodes another client changed, before they began or after they ended; none without the
 /// plan.
@@ -33,8 +21,8 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
         return BTreeSet::new();
     }
     let clock_offset = world.services.values().next().map_or(0, |service| service.clock_offset);
-    let is_edited = |at: usize, planned: &Unit| {
-        let object = EditedObject::find(planned, world);
+    let is_edited = |at: usize, planned: &Step| {
+        let object = world.object(planned.target());
         object.zip(progress.units.get(at)).is_some_and(|(object, unit)| {
             let compared = compare(plan, progress, at, object);
             is_edited_by_others((planned, unit), object, compared, clock_offset)
@@ -49,8 +37,8 @@ pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> 
     let Some(plan) = plan else { return BTreeSet::new() };
     let entry = world.history(&plan.group).newest_first().find(|entry| entry.slot.seq == progress.seq);
     let claimed = entry.and_then(|entry| entry.slot.created);
-    let is_contradicted = |at: usize, planned: &Unit| {
-        let object = EditedObject::find(planned, world);
+    let is_contradicted = |at: usize, planned: &Step| {
+        let object = world.object(planned.target());
         object.zip(progress.units.get(at)).is_some_and(|(object, unit)| {
             contradicts(unit.state, compare(plan, progress, at, object), object.written(), claimed)
         })
@@ -59,10 +47,10 @@ pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> 
 }
 
 /// Returns whether an object has the other value of a unit than its state says. `claimed` is the engine's time of the claim.
-fn contradicts(state: UnitState, compared: (bool, bool), written: Option<Time>, claimed: Option<Time>) -> bool {
+fn contradicts(state: UnitState, held: HeldValues, written: Option<Time>, claimed: Option<Time>) -> bool {
     let is_other = match state {
-        UnitState::Untouched | UnitState::RolledBack => compared == (false, true),
-        UnitState::Updating | UnitState::Done | UnitState::Failed => compared == (true, false),
+        UnitState::Untouched | UnitState::RolledBack => held.after && !held.before,
+        UnitState::Updating | UnitState::Done | UnitState::Failed => held.before && !held.after,
         UnitState::RollingBack | UnitState::Superseded => false,
     };
     // The earlier value of a finished unit can be that of an observation from before the change.
@@ -72,84 +60,34 @@ fn contradicts(state: UnitState, compared: (bool, bool), written: Option<Time>, 
 
 /// Returns whether the object of a unit has the value that the unit leads to, or that of a later unit which was begun.
 pub fn has_target(plan: &Plan, progress: &Progress, unit: usize, object: EditedObject<'_>) -> bool {
-    compare(plan, progress, unit, object).1
+    compare(plan, progress, unit, object).after
 }
 
-/// Returns whether an object has an earlier value than that of a unit, and whether it has the new one.
-///
-/// A node that is drained with others is paused first, by a unit of its own.
-fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>) -> (bool, bool) {
-    let Some(planned) = plan.units.get(at) else { return (false, false) };
-    let node = match object {
-        EditedObject::Node(node) => node,
-        EditedObject::Service(service) => {
-            return match planned.replicas() {
-                Some((from, to)) => {
-                    (service.mode == ServiceMode::Replicated(from), service.mode == ServiceMode::Replicated(to))
-                }
-                None => (service.image() == planned.from.image, service.image() == planned.to.image),
-            };
-        }
+/// Returns whether an object has an earlier value than that of a step, and whether it has the new one. Several steps can have
+/// one target: a node that is drained with others is paused first.
+fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>) -> HeldValues {
+    let Some(planned) = plan.units.get(at) else { return HeldValues::default() };
+    let held = || {
+        plan.active()
+            .filter(|(_, step)| step.target() == planned.target())
+            .map(|(other, step)| (other, step.held_by(object)))
     };
-    let units = || plan.active().filter(|(_, unit)| unit.service_id == planned.service_id);
-    let is_before = |edit: &SpecEdit| has_value(node, &edit.path, edit.before.as_ref());
-    let is_after = |edit: &SpecEdit| has_value(node, &edit.path, edit.after.as_ref());
-    (
-        units().any(|(other, unit)| other <= at && unit.edits.iter().any(is_before)),
-        units().any(|(other, unit)| {
-            (other == at || (other > at && progress.carries(other))) && unit.edits.iter().any(is_after)
-        }),
-    )
-}
-
-/// Returns whether a field of a node has a value. A node that exists is at the start of its removal.
-fn has_value(node: &Node, path: &str, value: Option<&Value>) -> bool {
-    match path {
-        AVAILABILITY => value.is_some_and(|value| value == node.availability.as_str()),
-        NODE_ROLE => value.is_some_and(|value| value == node.role.as_str()),
-        _ => value.is_some(),
-    }
-}
-
-impl<'a> EditedObject<'a> {
-    fn find(planned: &Unit, world: &'a World) -> Option<Self> {
-        match planned.object {
-            UnitObject::Service => world.services.get(&planned.service_id).map(Self::Service),
-            UnitObject::Node => world.nodes.get(&planned.service_id).map(Self::Node),
-        }
-    }
-
-    fn rest(self) -> &'a UntouchedHash {
-        match self {
-            Self::Service(service) => &service.rest,
-            Self::Node(node) => &node.rest,
-        }
-    }
-
-    /// Returns the time at which the managers last wrote it, by their clock.
-    fn written(self) -> Option<Time> {
-        match self {
-            Self::Service(service) => service.updated,
-            Self::Node(node) => node.written,
-        }
-    }
-
-    /// Returns whether the engine rolled it back on its own.
-    pub fn engine_went_back(self) -> bool {
-        matches!(self, Self::Service(service) if service.rollback() == Some(RollbackOrigin::Engine))
+    HeldValues {
+        before: held().any(|(other, held)| other <= at && held.before),
+        after: held().any(|(other, held)| (other == at || (other > at && progress.carries(other))) && held.after),
     }
 }
 
 /// Returns whether another client changed a unit's object: since the plan was made if the unit has not begun, else since it
 /// ended. `object` may be a little older than `unit`.
 fn is_edited_by_others(
-    (planned, unit): (&Unit, &UnitProgress),
+    (planned, unit): (&Step, &UnitProgress),
     object: EditedObject<'_>,
-    (is_before, is_after): (bool, bool),
+    HeldValues { before: is_before, after: is_after }: HeldValues,
     clock_offset: i64,
 ) -> bool {
     let (is_expected, is_reverse) = match unit.state {
-        UnitState::Untouched => return !is_before || *object.rest() != planned.rest,
+        UnitState::Untouched => return !is_before || planned.spec().is_some_and(|spec| spec.rest != object.rest()),
         // Its rollback gave it the old value, and failed then.
         UnitState::Failed if unit.direction == Direction::Back => (is_before, is_after),
         UnitState::Done | UnitState::Failed => (is_after, is_before),
@@ -175,6 +113,8 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::Availability;
+    use crate::swarm::{AVAILABILITY, Node, Service};
+    use serde_json::Value;
 
     fn plan(units: &[Value]) -> Plan {
         let plan = serde_json::json!({"v": 2, "id": "", "created": "", "group": "stack/s", "parent": 0, "kind": "pin",
@@ -276,7 +216,7 @@ mod tests {
             }
             let node = Node { availability, ..sample::node("a") };
             let compared = [0, 1].map(|at| compare(&plan, &progress, at, EditedObject::Node(&node)));
-            assert_eq!(compared, wanted, "{letters} {:?}", node.availability);
+            assert_eq!(compared.map(|held| (held.before, held.after)), wanted, "{letters} {:?}", node.availability);
         }
     }
 }

@@ -243,7 +243,7 @@ mod tests {
         use {ChangeState as C, ExecutionStep as S, OperatorCommand as O};
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("pin");
-        plan.units[0].from_failed = true;
+        plan.units[0].image_mut().unwrap().fared.failed = true;
         for (letters, orders, wanted) in [
             ("ddf", &[][..], S::RollBack(2)),
             ("ddU", &[], S::RollBack(1)),
@@ -264,6 +264,7 @@ mod tests {
         let mut plan = plan("redeploy");
         let image = format!("r/a:1@sha256:{}", "0".repeat(64));
         for unit in &mut plan.units {
+            let unit = unit.image_mut().unwrap();
             (unit.from.image, unit.to.image) = (image.clone(), image.clone());
         }
         for (letters, orders, wanted) in
@@ -271,7 +272,7 @@ mod tests {
         {
             assert_eq!(next(&plan, &progress(letters, orders, None), mode), wanted, "{letters} {orders:?}");
         }
-        plan.units[1].from.image = "r/a:1".into();
+        plan.units[1].image_mut().unwrap().from.image = "r/a:1".into();
         assert_eq!(
             next(&plan, &progress("ddU", &[], None), mode),
             S::RollBack(1),

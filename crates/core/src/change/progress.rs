@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use super::event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, TaskLine, UnitStep};
 use crate::journal::{ChangeSlot, ChangeState, Direction, UnitState};
-use crate::plan::{Plan, Unit};
+use crate::plan::{Inverse, Plan, Step};
+use crate::problem::Problem;
 use crate::time::Time;
 
 /// The state, phases and last observation of one unit.
@@ -26,7 +27,7 @@ pub struct UnitProgress {
     /// The reason why the unit has not converged, as last observed; empty if it does not wait.
     pub waits: String,
     /// The cause of the failure and its remediation.
-    pub failure: Option<(String, String)>,
+    pub failure: Option<Problem>,
     /// Further notes for display, without duplicates.
     pub notes: Vec<String>,
 }
@@ -142,17 +143,18 @@ impl Progress {
 
     /// Returns whether a unit is done and only restarted tasks: there is nothing to return to.
     pub(super) fn is_restarted(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::only_restarts)
+        self.is_done(unit) && plan.units.get(unit).is_some_and(|step| step.inverse() == Inverse::Needless)
     }
 
     /// Returns whether a unit is done, and only an order returns it to the image before.
-    pub(crate) fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.units.get(unit).is_some_and(Unit::keeps_new_image)
+    pub(super) fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
+        self.is_done(unit) && plan.units.get(unit).is_some_and(|step| matches!(step.inverse(), Inverse::OnOrder(_)))
     }
 
     /// Returns the units whose newer server has run on data that the image before may not read.
-    pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Unit> {
-        plan.active().filter(|(at, unit)| unit.changes_data && self.is_done(*at)).map(|(_, unit)| unit).collect()
+    pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
+        let done = plan.image_updates().filter(|placed| placed.image.changes_data && self.is_done(placed.at));
+        done.map(|placed| placed.step).collect()
     }
 
     /// Returns whether a unit that has the new spec can return to one that was not failing.
@@ -160,7 +162,10 @@ impl Progress {
         // A failed rollback has restored the old spec.
         let is_back = |unit: &UnitProgress| unit.state == UnitState::Failed && unit.direction == Direction::Back;
         let mut units = self.units.iter().enumerate();
-        units.any(|(at, unit)| self.carries(at) && !is_back(unit) && !self.keeps_new_image(plan, at))
+        let has_none = |at: usize| {
+            self.is_done(at) && plan.units.get(at).and_then(Step::image).is_some_and(|image| image.why_kept().is_some())
+        };
+        units.any(|(at, unit)| self.carries(at) && !is_back(unit) && !has_none(at))
     }
 
     /// Applies one event.
@@ -232,12 +237,12 @@ impl Progress {
             ChangeEventKind::Failed { why, hint, .. } => {
                 // The first failure stays visible when the rollback fails as well.
                 let why = match unit.failure.take() {
-                    Some((first, _)) if unit.direction == Direction::Back => {
+                    Some(Problem { why: first, .. }) if unit.direction == Direction::Back => {
                         format!("{first}; during the rollback: {why}")
                     }
                     _ => why.clone(),
                 };
-                unit.failure = Some((why, hint.clone()));
+                unit.failure = Some(Problem::new(why, hint));
             }
             ChangeEventKind::Noted { text, .. } if !unit.notes.contains(text) => unit.notes.push(text.clone()),
             _ => {}

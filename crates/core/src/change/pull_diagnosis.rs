@@ -6,6 +6,7 @@
 
 use crate::check::refusal;
 use crate::image::{ImageRef, Platform};
+use crate::problem::Problem;
 use crate::registry::{Fact, LookupError, ResolvedImage};
 
 /// The look-ups of an image that a diagnosis is based on.
@@ -30,13 +31,13 @@ pub struct AssignedNode {
 const SEND: &str = "plan again with `--send-credentials` (`c` in the console), so that yours replace the service's";
 
 /// Returns the likely cause and its remediation; `None` if nothing is known about the image.
-pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<(String, String)> {
+pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Option<Problem> {
     let host = &image.host;
     let known = match (&asked.ours, asked.ours.failed()) {
         (_, Some(why)) => {
             let refusal = refusal(image, why);
             let hint = if why.concerns_login() { format!("{}; then {SEND}", refusal.hint) } else { refusal.hint };
-            return Some((refusal.cause, hint));
+            return Some(Problem::new(refusal.cause, hint));
         }
         (Fact::Known { value, .. }, _) => value,
         _ => return None,
@@ -45,24 +46,24 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
         && !platforms.contains(platform)
     {
         let has = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        return Some((
+        return Some(Problem::new(
             format!("the registry has it for {has}, but {} is {platform}", node.name),
-            "pin an image that is built for its nodes' platform".into(),
+            "pin an image that is built for its nodes' platform",
         ));
     }
     match asked.bare.failed() {
         Some(why) if why.concerns_login() => {
-            Some((format!("{host} has it, but requires credentials: the service has none that work"), SEND.to_owned()))
+            Some(Problem::new(format!("{host} has it, but requires credentials: the service has none that work"), SEND))
         }
-        Some(LookupError::NotFound) => Some((
+        Some(LookupError::NotFound) => Some(Problem::new(
             format!("{host} has it with the credentials used here, but not without credentials"),
-            SEND.to_owned(),
+            SEND,
         )),
-        Some(why) => Some((
+        Some(why) => Some(Problem::new(
             format!("{host} has it, but the engine here cannot get it: {}", why.text()),
             format!("check the engine's connection to {host}: DNS, network, certificate, `insecure-registries`"),
         )),
-        None => Some((
+        None => Some(Problem::new(
             format!("{host} has it, but the node could not get it"),
             format!(
                 "on {}, check the engine's log, the disk, and the connection to {host} (DNS, network, certificate)",
@@ -106,7 +107,7 @@ mod tests {
             (amd(), failed(lost()), "the engine here cannot get it: connection refused"),
             (amd(), amd(), "but the node could not get it"),
         ] {
-            let (why, hint) = cause(&image, &ImageLookups { ours, bare }, &node).unwrap();
+            let Problem { why, hint } = cause(&image, &ImageLookups { ours, bare }, &node).unwrap();
             assert!(why.contains(wanted) && !hint.is_empty(), "{why}");
         }
         let nothing = ImageLookups { ours: Fact::Unknown, bare: Fact::Unknown };

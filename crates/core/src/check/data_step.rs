@@ -9,7 +9,7 @@ use crate::history::{last_healthy, ran_here, run_time};
 use crate::image::{ImageRef, same};
 use crate::image_tag::Version;
 use crate::journal::UnitState;
-use crate::plan::Unit;
+use crate::plan::PlacedImageStep;
 use crate::product::{DataStep, Product, Upgrade};
 use crate::registry::{Fact, FactQuery, FactSource, ImageInfo};
 use crate::swarm::{HealthState, Service, is_postgres};
@@ -98,10 +98,10 @@ impl<'a> Comparison<'a> {
         let now = world.heard.unwrap_or_default();
         let mut tasks = world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
         let is_of =
-            |unit: &Unit| unit.service_id == service.id && unit.effect.restarts > 0 && same(image, &unit.to.image);
+            |placed: &PlacedImageStep<'_>| placed.step.effect.restarts > 0 && same(image, &placed.image.to.image);
         let was_done = world.history(group).newest_first().any(|entry| {
-            let mut units = entry.record.iter().flat_map(|record| record.plan.units.iter().enumerate());
-            units.any(|(at, unit)| unit.edits_image() && is_of(unit) && entry.unit_state(at) == UnitState::Done)
+            let placed = entry.record.as_ref().and_then(|record| record.plan.image_step(&service.id)).filter(is_of);
+            placed.is_some_and(|placed| entry.unit_state(placed.at) == UnitState::Done)
         });
         (same(image, service.image()) && world.state(&service.id) == HealthState::Ok)
             || was_done

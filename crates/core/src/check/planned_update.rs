@@ -9,6 +9,7 @@ use crate::check::image_check_input::{FindingWithoutSubject, subject};
 use crate::check::rollout_end::is_left_over;
 use crate::check::{ReplacementOrder, room};
 use crate::finding::{Code, Finding, Severity};
+use crate::id::NodeId;
 use crate::image::is_equivalent;
 use crate::name_list::join_names;
 use crate::sanitize::quoted;
@@ -68,7 +69,7 @@ pub(crate) fn check(
 }
 
 /// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known.
-pub fn unplaceable(service: &Service, nodes: &BTreeMap<String, Node>) -> Option<FindingWithoutSubject> {
+pub fn unplaceable(service: &Service, nodes: &BTreeMap<NodeId, Node>) -> Option<FindingWithoutSubject> {
     if nodes.is_empty() || !candidates(service, nodes.values()).is_empty() {
         return None;
     }
@@ -148,7 +149,7 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
         return None;
     }
     let tasks = world.tasks(&service.id).iter().filter(|task| task.desired == TaskState::Running);
-    let present: BTreeSet<&String> = tasks.filter_map(|task| task.node.as_ref()).collect();
+    let present: BTreeSet<&NodeId> = tasks.filter_map(|task| task.node.as_ref()).collect();
     let names = |is_meant: &dyn Fn(&&Node) -> bool| {
         let mut names: Vec<&str> = world.nodes.values().filter(is_meant).map(|node| node.hostname.as_str()).collect();
         names.sort();

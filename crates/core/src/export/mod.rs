@@ -14,7 +14,7 @@ use crate::image::ImageRef;
 use crate::pins;
 use crate::pins::PinDoc;
 use crate::pins::{EffectiveImage, ImageOrigin, effective};
-use crate::plan::{NodeAction, Plan, PlanKind, Unit, UnitAction};
+use crate::plan::{Plan, PlanKind, Step, UnitAction};
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
 use crate::swarm::Service;
@@ -96,7 +96,7 @@ struct FixInput<'a> {
     group: &'a GroupKey,
     doc: &'a PinDoc,
     before: &'a PinDoc,
-    units: &'a [Unit],
+    units: &'a [Step],
     world: &'a World,
     facts: &'a Facts,
 }
@@ -155,7 +155,7 @@ impl<'a> FixInput<'a> {
 
     /// Returns the image that the fix sets for a service.
     fn kept(&self, service: &'a Service) -> Result<ExportedService<'a>, Omission> {
-        let unit = self.units.iter().find(|unit| unit.service_id == service.id);
+        let unit = self.units.iter().find(|unit| unit.is_on(&service.id));
         if unit.is_some_and(|unit| unit.action == UnitAction::Blocked) {
             return Err(Omission::Out("blocked by an error"));
         }
@@ -166,8 +166,8 @@ impl<'a> FixInput<'a> {
             ImageOrigin::Manifest(_) | ImageOrigin::FallBack => Some(wished.version.clone().unwrap_or_default()),
             ImageOrigin::Pin(_) | ImageOrigin::Runs => None,
         };
-        let text = match moved {
-            Some(unit) => unit.to.image.clone(),
+        let text = match moved.and_then(Step::image) {
+            Some(image) => image.to.image.clone(),
             None => self.resolved(service, &wished).ok_or(Omission::Out("image not known"))?,
         };
         let image = ImageRef::parse(&text).map_err(|_| Omission::Out("not a valid image reference"))?;
@@ -218,28 +218,6 @@ fn command(kept: &[ExportedService<'_>]) -> RenderedFix {
     let lines: Vec<_> = kept.iter().map(|one| update(&one.image.text, &one.service.name)).collect();
     let holds = kept.iter().map(|one| clean(&one.service.name)).collect();
     (lines.join("\n"), holds, Vec::new())
-}
-
-/// Returns the `docker` command that does what a unit does.
-pub fn docker_command(unit: &Unit) -> String {
-    if let Some(action) = unit.node_action() {
-        // The name of a machine that joined again is that of its old, lost node too.
-        let node = quoted(if unit.member == unit.service { &unit.service } else { &unit.service_id });
-        return match action {
-            NodeAction::Promote | NodeAction::Demote => format!("docker node {} {node}", action.label()),
-            NodeAction::Drain => format!("docker node update --availability drain {node}"),
-            NodeAction::Pause => format!("docker node update --availability pause {node}"),
-            NodeAction::Remove => format!("docker node rm {node}"),
-            NodeAction::Activate => format!("docker node update --availability active {node}"),
-        };
-    }
-    match unit.replicas() {
-        Some((_, to)) => format!("docker service scale {}", quoted(&format!("{}={to}", unit.service))),
-        None if unit.stops_first() => {
-            update(&unit.to.image, &unit.service).replacen("--image", "--update-order stop-first --image", 1)
-        }
-        None => update(&unit.to.image, &unit.service),
-    }
 }
 
 /// Returns the `docker` command that sets the image of a service.
@@ -497,7 +475,7 @@ mod tests {
         // A rollback leaves no pin; the fix keeps the image that it rolls back to.
         made.pins_after = None;
         for unit in &mut made.units {
-            (unit.action, unit.to.image) = (UnitAction::Rollback, "r.io/api:0".into());
+            (unit.action, unit.image_mut().unwrap().to.image) = (UnitAction::Rollback, "r.io/api:0".into());
         }
         assert_eq!(of_plan(&made, &world, &facts).unwrap().text, "services:\n  api:\n    image: r.io/api:0");
         for unit in &mut made.units {

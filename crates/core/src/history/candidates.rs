@@ -371,12 +371,15 @@ impl RollbackCandidate {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use crate::id::ChangeId;
     use std::sync::Arc;
 
     use super::*;
     use crate::history::external_deploy_detection::sighting;
     use crate::journal::{ChangeSlot, ChangeState, SlotContent};
-    use crate::plan::{ChangeRecord, Plan, PlanKind, SpecEdit, SpecImage, Unit, UnitAction, UnitObject};
+    use crate::plan::{
+        ChangeRecord, ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepKind, TaskImpact, UnitAction,
+    };
     use crate::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
     use crate::sample;
     use crate::swarm::SpecField;
@@ -445,10 +448,14 @@ pub(crate) mod tests {
             if let Some(after) = platforms {
                 edits.push(edit(PLATFORMS, self.service.places.platforms.value.clone(), value(after)));
             }
-            self.world.apply(Observation::ChangeSlot(Box::new(self.slot(&change, hours_ago, state))), sample::NOW);
+            self.world.apply(
+                Observation::ChangeSlot(Box::new(self.slot(&change.as_str().into(), hours_ago, state))),
+                sample::NOW,
+            );
             let plan = self.plan(self.unit(&from, to, edits));
-            let record = ChangeRecord { v: 1, change: change.clone(), plan, extra: serde_json::Map::new() };
-            self.world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
+            let record = ChangeRecord { v: 1, change: change.clone().into(), plan, extra: serde_json::Map::new() };
+            self.world
+                .apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
             if state == UnitState::Done {
                 self.service.places.image = to.to_owned();
                 self.service.updated = Some(at(hours_ago));
@@ -460,35 +467,15 @@ pub(crate) mod tests {
             }
         }
 
-        fn unit(&self, from: &str, to: &str, edits: Vec<SpecEdit>) -> Unit {
-            Unit {
-                object: UnitObject::Service,
-                service: "web".into(),
-                service_id: self.service.id.clone(),
-                member: "web".into(),
-                node: "a".into(),
-                action: UnitAction::Update,
-                from: SpecImage::new(from),
-                to: SpecImage::new(to),
-                reasons: Vec::new(),
-                effect: crate::plan::TaskImpact { restarts: 1, ..Default::default() },
-                edits,
-                lands: Vec::new(),
-                unchecked: None,
-                from_ran: false,
-                from_failed: false,
-                undoes_rollback: false,
-                changes_data: false,
-                tasks: Vec::new(),
-                rest: self.service.rest.clone(),
-                engine_rolls_back: false,
-                credentials: crate::plan::CredentialOrigin::default(),
-                notes: Vec::new(),
-                extra: serde_json::Map::new(),
-            }
+        fn unit(&self, from: &str, to: &str, edits: Vec<SpecEdit>) -> Step {
+            let (from, to) = (SpecImage::new(from), SpecImage::new(to));
+            let image =
+                ImageStep { edits, ..ImageStep::new(self.service.id.clone(), from, to, self.service.rest.clone()) };
+            let effect = TaskImpact { restarts: 1, ..TaskImpact::default() };
+            Step { hosts: "a".into(), effect, ..Step::new("web", UnitAction::Update, StepKind::Image(image)) }
         }
 
-        fn plan(&self, unit: Unit) -> Plan {
+        fn plan(&self, unit: Step) -> Plan {
             Plan {
                 v: 1,
                 id: String::new(),
@@ -506,7 +493,7 @@ pub(crate) mod tests {
             }
         }
 
-        pub fn slot(&self, change: &str, hours_ago: i64, state: UnitState) -> ChangeSlot {
+        pub fn slot(&self, change: &ChangeId, hours_ago: i64, state: UnitState) -> ChangeSlot {
             let labels = SlotContent {
                 group: self.group.to_string(),
                 owner: String::new(),
@@ -526,7 +513,7 @@ pub(crate) mod tests {
                 extra: std::collections::BTreeMap::new(),
             };
             ChangeSlot {
-                config: change.to_owned(),
+                config: change.to_owned().to_string(),
                 index: 1,
                 created: Some(at(hours_ago)),
                 written: Some(Time(at(hours_ago).0 + 60_000)),
@@ -544,7 +531,7 @@ pub(crate) mod tests {
                 let tag =
                     one.places.image.trim_start_matches("r/web:").split('@').next().unwrap_or_default().to_owned();
                 let source = match one.source {
-                    CandidateSource::Change(change) => change,
+                    CandidateSource::Change(change) => change.to_string(),
                     other => format!("{other:?}"),
                 };
                 (

@@ -2,6 +2,7 @@
 
 use super::service_update::likely_client;
 use super::steps;
+use crate::id::ChangeId;
 use crate::image::same;
 use crate::journal::{ExternalEventKind, UnitState};
 use crate::swarm::{GroupKey, Service};
@@ -18,7 +19,7 @@ pub struct DeployOrigin {
     /// The operator, or the likely client; empty if that is not known.
     pub by: String,
     /// The id of the change in the journal.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
 }
 
 /// Returns the origin of the image that a service has now, from the journal, the events and the engine's previous spec.

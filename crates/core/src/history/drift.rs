@@ -4,6 +4,7 @@ use super::in_force;
 use super::service_steps::unit_of;
 use crate::history::known;
 use crate::history::{ServiceChangeEntry, steps};
+use crate::id::ChangeId;
 use crate::image::same;
 use crate::image::{ImageRef, digest_of};
 use crate::journal::UnitState;
@@ -40,7 +41,7 @@ pub enum DriftAuthor {
     /// The pgEdge control plane, because it owns the service.
     ControlPlane,
     /// A change of pinnace that did not complete, but whose image the service still has; holds the change's id.
-    Change(String),
+    Change(ChangeId),
     /// The engine, by an automatic rollback.
     Engine,
     /// A client that requested the engine's rollback.
@@ -212,7 +213,7 @@ mod tests {
             [&tale.service, &other].map(|one| of(&tale.world, &tale.group, &read("image = 'r/web:1'"), one).is_some())
         };
         assert_eq!(drifted(&tale), [true, true]);
-        let slot = ChangeSlot { seq: 2, ..tale.slot("change-2", 1, UnitState::Updating) };
+        let slot = ChangeSlot { seq: 2, ..tale.slot(&"change-2".into(), 1, UnitState::Updating) };
         tale.world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
         assert_eq!(drifted(&tale), [false, false], "before its record is read");
         tale.change(1, &pinned("2"), UnitState::Updating, None);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::finding::Code;
 use crate::image::same;
 use crate::journal::{ChangeEntry, ChangeState, UnitState};
-use crate::plan::Unit;
+use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
 use crate::swarm::HealthState;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::swarm::{LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState};
@@ -163,11 +163,11 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
         Some((JournalVerdict::Lacked, at)) => missing.push(at),
         None => {}
     }
-    if replaced(world, group, service, image).any(|(unit, _)| unit.from_ran) {
+    if replaced(world, group, service, image).any(|(fared, _)| fared.ran) {
         runs.push(ProvenRun { length: None, until: None, conclusive: false });
     }
     // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
-    failed.extend(replaced(world, group, service, image).filter(|(unit, _)| unit.from_failed).map(|(_, at)| at));
+    failed.extend(replaced(world, group, service, image).filter(|(fared, _)| fared.failed).map(|(_, at)| at));
     if !missing.is_empty() && runs.is_empty() {
         // Nodes that could not get an image say nothing against one that ran.
         failed.push(None);
@@ -187,10 +187,12 @@ fn change_despite_edit<'a>(
     service: &Service,
     image: &str,
 ) -> Option<&'a ChangeEntry> {
-    let is_to_it = |unit: &Unit| unit.service_id == service.id && unit.edits_image() && same(image, &unit.to.image);
+    let to_it = |plan: &Plan| {
+        plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image)).map(|placed| placed.at)
+    };
     world.history(group).newest_first().find_map(|entry| {
         let plan = &entry.record.as_ref()?.plan;
-        let has_failed = entry.unit_state(plan.units.iter().position(is_to_it)?) != UnitState::Done;
+        let has_failed = entry.unit_state(to_it(plan)?) != UnitState::Done;
         Some((has_failed && plan.finds(Code::OtherEdit, &service.name)).then_some(entry))
     })?
 }
@@ -241,12 +243,17 @@ fn replaced<'a>(
     group: &GroupKey,
     service: &'a Service,
     text: &'a str,
-) -> impl Iterator<Item = (&'a Unit, Option<Time>)> {
+) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
     let units = world.history(group).newest_first().flat_map(|entry| {
         let began = entry.slot.labels.at.or(entry.slot.created);
-        entry.record.iter().flat_map(|record| &record.plan.units).map(move |unit| (unit, began))
+        entry
+            .record
+            .iter()
+            .flat_map(|record| &record.plan.units)
+            .filter_map(Step::service)
+            .map(move |unit| (unit, began))
     });
-    units.filter(|(unit, _)| unit.service_id == service.id && same(text, &unit.from.image))
+    units.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
 }
 
 fn is_well(world: &World, service: &Service) -> bool {
@@ -274,16 +281,16 @@ fn journal_says(
         let plan = &entry.record.as_ref()?.plan;
         let units = &plan.units;
         // Another number of replicas says nothing about the image: a new task may fail for lack of room.
-        let is_of = |unit: &Unit| unit.service_id == service.id && unit.edits_image() && same(text, &unit.to.image);
-        let at = units.iter().position(is_of)?;
+        let at = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image))?.at;
+
         let began = entry.slot.labels.at.or(entry.slot.created);
         // A change of a service without tasks is done at once, and proves nothing.
         let tasks = units.get(at).map_or(0, |unit| unit.effect.restarts + unit.effect.stays);
         // The last unit that was touched is the one that failed: those before it may have gone back only because of it.
         let is_last = (at + 1..units.len()).all(|later| entry.unit_state(later) == UnitState::Untouched);
         // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
-        let is_kept = |(at, unit): (usize, &Unit)| match entry.unit_state(at) {
-            UnitState::Done => unit.keeps_new_image(),
+        let is_kept = |(at, unit): (usize, &Step)| match entry.unit_state(at) {
+            UnitState::Done => unit.image().is_some_and(|image| image.why_kept().is_some()),
             state => matches!(state, UnitState::Untouched | UnitState::RolledBack),
         };
         let change = match entry.slot.labels.state {
@@ -362,11 +369,10 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     };
     let of_journal = || {
         world.history(group).newest_first().find_map(|entry| {
-            let units = &entry.record.as_ref()?.plan.units;
-            let at = units.iter().position(|unit| unit.service_id == service.id && unit.edits_image())?;
-            let unit = units.get(at)?;
-            let to = (entry.unit_state(at) == UnitState::Done).then_some(&unit.to.image);
-            to.into_iter().chain([&unit.from.image]).find(|image| well(image)).cloned()
+            let PlacedImageStep { at, image, .. } = entry.record.as_ref()?.plan.image_step(&service.id)?;
+
+            let to = (entry.unit_state(at) == UnitState::Done).then_some(&image.to.image);
+            to.into_iter().chain([&image.from.image]).find(|image| well(image)).cloned()
         })
     };
     let previous = || service.previous.as_ref().map(|previous| previous.image.clone()).filter(|image| well(image));
@@ -508,34 +514,13 @@ mod tests {
 
     fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: UnitState) {
         use crate::journal::ChangeSlot;
-        use crate::plan::{ChangeRecord, Plan, PlanKind, SpecEdit, SpecImage, Unit, UnitAction};
+        use crate::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepKind, TaskImpact, UnitAction};
         let group = GroupKey::of(service);
         let over = if state == UnitState::Done { ChangeState::Done } else { ChangeState::Failed };
-        let unit = Unit {
-            tasks: Vec::new(),
-            object: crate::plan::UnitObject::Service,
-            service: service.name.clone(),
-            service_id: service.id.clone(),
-            member: service.name.clone(),
-            node: String::new(),
-            action: UnitAction::Update,
-            from: SpecImage::new("r/web:from"),
-            to: SpecImage::new(to),
-            reasons: Vec::new(),
-            effect: crate::plan::TaskImpact { restarts: 1, ..Default::default() },
-            edits: Vec::<SpecEdit>::new(),
-            rest: service.rest.clone(),
-            engine_rolls_back: false,
-            credentials: crate::plan::CredentialOrigin::default(),
-            notes: Vec::new(),
-            lands: Vec::new(),
-            unchecked: None,
-            from_ran: false,
-            from_failed: false,
-            undoes_rollback: false,
-            changes_data: false,
-            extra: serde_json::Map::new(),
-        };
+        let image =
+            ImageStep::new(service.id.clone(), SpecImage::new("r/web:from"), SpecImage::new(to), service.rest.clone());
+        let effect = TaskImpact { restarts: 1, ..TaskImpact::default() };
+        let unit = Step { effect, ..Step::new(&service.name, UnitAction::Update, StepKind::Image(image)) };
         let plan = Plan {
             v: 1,
             id: String::new(),
@@ -559,13 +544,13 @@ mod tests {
             written: None,
             seq,
             v: 1,
-            change: change.clone(),
+            change: change.clone().into(),
             group_hash: group.hash(),
             labels: labels(&group, over, state),
         };
         world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
-        let record = ChangeRecord { v: 1, change: change.clone(), plan, extra: serde_json::Map::new() };
-        world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
+        let record = ChangeRecord { v: 1, change: change.clone().into(), plan, extra: serde_json::Map::new() };
+        world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
     }
 
     #[test]
@@ -676,7 +661,8 @@ mod tests {
             changed(&mut world, &service, 1, "r/web:x", UnitState::RolledBack);
             let entry = world.history(&group).newest().unwrap();
             let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
-            let other = Unit { service_id: "other".into(), ..record.plan.units[0].clone() };
+            let mut other = record.plan.units[0].clone();
+            other.image_mut().unwrap().service = "other".into();
             record.plan.units.push(other);
             slot.labels.units.push(next);
             (slot.index, slot.labels.beat) = (2, 2);
@@ -695,8 +681,10 @@ mod tests {
             changed(&mut world, &service, 1, "r/web:x", UnitState::RolledBack);
             let entry = world.history(&GroupKey::of(&service)).newest().unwrap();
             let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
-            let other = &record.plan.units[0];
-            record.plan.units.insert(0, Unit { service_id: "other".into(), from_failed: is_repaired, ..other.clone() });
+            let mut other = record.plan.units[0].clone();
+            let image = other.image_mut().unwrap();
+            (image.service, image.fared.failed) = ("other".into(), is_repaired);
+            record.plan.units.insert(0, other);
             slot.labels.units.insert(0, UnitState::Done);
             slot.labels.state = ChangeState::Partial;
             (slot.index, slot.labels.beat) = (2, 2);

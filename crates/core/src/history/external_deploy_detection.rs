@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::id::{ChangeId, ServiceId};
 use crate::image::digest_of;
 use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, UnitState};
-use crate::plan::{ChangeRecord, Plan, PlanKind, UnknownKeys};
+use crate::plan::{ChangeRecord, PlacedImageStep, Plan, PlanKind, UnknownKeys};
 use crate::registry::FactQuery;
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
@@ -16,7 +17,7 @@ use crate::world::World;
 /// Creates an observation of a service as it runs now.
 pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> ExternalDeploy {
     ExternalDeploy {
-        record: String::new(),
+        record: ChangeId::default(),
         service_id: service.id.clone(),
         service: service.name.clone(),
         member: member_of(service),
@@ -31,7 +32,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
 }
 
 /// Creates the record with the observations that one run made in a group.
-pub fn record(id: &str, group: &GroupKey, world: &World, sightings: &[ExternalDeploy]) -> ChangeRecord {
+pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[ExternalDeploy]) -> ChangeRecord {
     let first = sightings.first();
     let plan = Plan {
         v: FIRST_VERSION,
@@ -69,7 +70,7 @@ pub fn fresh(
     by: &str,
 ) -> (Vec<ExternalDeploy>, Vec<String>) {
     let known = known(world.history(group));
-    let differs = |service: &&Service| known.get(service.id.as_str()).is_none_or(|image| *image != service.image());
+    let differs = |service: &&Service| known.get(&service.id).is_none_or(|image| *image != service.image());
     let (stable, others): (Vec<&Service>, Vec<&Service>) =
         world.members(group).filter(differs).partition(|service| is_stable(world, service, now, settled));
     let sightings = stable.into_iter().map(|service| sighting(world, service, now, by)).collect();
@@ -83,14 +84,14 @@ pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     if !history.knows_sightings() {
         return [FactQuery::ExternalDeploys(group.clone())].into();
     }
-    let mut open: BTreeSet<&str> = world.members(group).map(|service| service.id.as_str()).collect();
+    let mut open: BTreeSet<&ServiceId> = world.members(group).map(|service| &service.id).collect();
     for entry in history.newest_first() {
         if open.is_empty() {
             break;
         }
         match &entry.record {
             Some(record) => {
-                open.retain(|id| !record.plan.units.iter().any(|unit| unit.service_id == **id && unit.edits_image()));
+                open.retain(|id| record.plan.image_step(id).is_none());
             }
             None if history.is_gone(entry) => {}
             None => return [FactQuery::Record(entry.slot.change.clone())].into(),
@@ -101,21 +102,21 @@ pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
 
 /// Maps each service id to the last image on record: that of the newest change that applied or
 /// restored it, or of a newer observation.
-fn known(history: &GroupHistory) -> BTreeMap<&str, &str> {
-    let mut known: BTreeMap<&str, (Option<Time>, &str)> = BTreeMap::new();
+fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
+    let mut known: BTreeMap<&ServiceId, (Option<Time>, &str)> = BTreeMap::new();
     for entry in history.newest_first() {
-        let units = entry.record.iter().flat_map(|record| record.plan.units.iter().enumerate());
-        for (at, unit) in units.filter(|(_, unit)| unit.edits_image()) {
+        for PlacedImageStep { at, image: step, .. } in entry.record.iter().flat_map(|record| record.plan.image_steps())
+        {
             let image = match entry.unit_state(at) {
-                UnitState::Done => &unit.to.image,
-                UnitState::RolledBack => &unit.from.image,
+                UnitState::Done => &step.to.image,
+                UnitState::RolledBack => &step.from.image,
                 _ => continue,
             };
-            known.entry(&unit.service_id).or_insert((entry.slot.created, image));
+            known.entry(&step.service).or_insert((entry.slot.created, image));
         }
     }
     for seen in history.sightings() {
-        let older = known.get(seen.service_id.as_str()).is_none_or(|(at, _)| *at < seen.at);
+        let older = known.get(&seen.service_id).is_none_or(|(at, _)| *at < seen.at);
         if older {
             known.insert(&seen.service_id, (seen.at, &seen.places.image));
         }
@@ -152,7 +153,7 @@ mod tests {
         let world = world(vec![web]);
         let (found, _) = fresh(&world, &group, NOW, SETTLED, "ann");
         assert_eq!((found.len(), found[0].digest.is_some(), found[0].by.as_str()), (1, true, "ann"));
-        let text = serde_json::to_string(&record("id1", &group, &world, &found)).unwrap();
+        let text = serde_json::to_string(&record(&"id1".into(), &group, &world, &found)).unwrap();
         let read = sightings(&serde_json::from_str(&text).unwrap());
         assert_eq!(read, [ExternalDeploy { record: "id1".into(), ..found[0].clone() }]);
         let mut newer: ChangeRecord = serde_json::from_str(&text).unwrap();

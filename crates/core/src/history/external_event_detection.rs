@@ -7,10 +7,11 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::service_update::{ServiceUpdate, TOLERANCE};
+use crate::id::NodeId;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction, UnitState,
 };
-use crate::plan::{ChangeRecord, SpecEdit};
+use crate::plan::{ChangeRecord, SpecEdit, Target};
 use crate::registry::FactQuery;
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeState, Service, member_of};
 use crate::time::Time;
@@ -219,7 +220,7 @@ fn is_node_explained(world: &World, event: &ExternalEvent) -> bool {
 }
 
 /// Returns whether a node was last found down before this time: then it came back, whatever a change had made of it.
-fn was_down_before(world: &World, node: &str, at: Time) -> bool {
+fn was_down_before(world: &World, node: &NodeId, at: Time) -> bool {
     let condition = |event: &ExternalEvent| match &event.what {
         ExternalEventKind::Node { id, condition, .. } if id == node && event.at < at => Some(condition == "down"),
         _ => None,
@@ -231,12 +232,12 @@ fn was_down_before(world: &World, node: &str, at: Time) -> bool {
 pub(super) fn node_edits<'a>(
     entry: &ChangeEntry,
     record: &'a ChangeRecord,
-    node: &str,
+    node: &NodeId,
     path: &str,
 ) -> Vec<(UnitState, &'a SpecEdit)> {
-    let of_node = record.plan.active().filter(|(_, unit)| unit.service_id == node);
+    let of_node = record.plan.active().filter(|(_, unit)| unit.target() == Target::Node(node));
     let edits = of_node.filter_map(|(at, unit)| {
-        let edit = unit.edits.iter().find(|edit| edit.path == path);
+        let edit = unit.edits().iter().find(|edit| edit.path == path);
         edit.map(|edit| (entry.unit_state(at), edit))
     });
     edits.collect()
@@ -455,7 +456,7 @@ mod tests {
     fn more_events_than_are_held_are_not_found_again() {
         let service = |nth: i64| {
             let service = updated("r/web:1", "r/web:2", 500 + nth, UpdateState::Completed);
-            Service { id: format!("id-{nth}"), name: format!("web-{nth}"), ..service }
+            Service { id: format!("id-{nth}").into(), name: format!("web-{nth}"), ..service }
         };
         let mut world = World::default();
         world.apply(Observation::Services((0..1500).map(service).collect()), sample::NOW);
@@ -816,7 +817,7 @@ mod tests {
     fn services_that_come_and_go_all_day_are_forgotten() {
         let mut world = journaled(edited(&[], 10, 5000));
         for nth in 0..1100 {
-            let job = Service { id: format!("job-{nth}"), name: format!("job-{nth}"), ..edited(&[], 10, 5000) };
+            let job = Service { id: format!("job-{nth}").into(), name: format!("job-{nth}"), ..edited(&[], 10, 5000) };
             world.apply(Observation::SomeServices(vec![job.clone()]), ago(2000 - nth));
             world.apply(Observation::GoneServices(vec![job.id]), ago(2000 - nth));
             let fresh = external_events(&world, world.events(), sample::NOW);

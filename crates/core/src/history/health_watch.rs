@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::id::ServiceId;
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well, unknown_events};
 use crate::swarm::{GroupKey, Health, HealthState, Service, TroubleStart, member_of, tasks_by_slot, trouble_start};
 use crate::time::Time;
@@ -17,7 +18,7 @@ const GAP: Duration = Duration::from_secs(150);
 /// The services as they were seen last, by id.
 #[derive(Clone, Debug, Default)]
 pub struct HealthWatch {
-    seen: BTreeMap<String, ObservedHealth>,
+    seen: BTreeMap<ServiceId, ObservedHealth>,
     /// The first and the last look without a gap between.
     looked: Option<(Time, Time)>,
 }
@@ -109,7 +110,7 @@ fn began_earlier(health: &Health, now: Time) -> bool {
 }
 
 /// Returns the newest event about the health of a service, by its id.
-fn newest_of<'a>(known: &'a [ExternalEvent], service: &str) -> Option<&'a ExternalEvent> {
+fn newest_of<'a>(known: &'a [ExternalEvent], service: &ServiceId) -> Option<&'a ExternalEvent> {
     let is_same = |what: &ExternalEventKind| matches!(what, ExternalEventKind::Health { service_id, .. } if service_id == service);
     known.iter().rev().find(|event| is_same(&event.what))
 }

@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 
 use crate::history::did_run;
+use crate::id::ServiceId;
 use crate::image::{Digest, digest_of};
 use crate::journal::UnitState;
 use crate::name_list::join_names;
-use crate::plan::CandidateNode;
+use crate::plan::{CandidateNode, PlacedImageStep};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, NodeNames};
 use crate::swarm::{Service, Task, TaskState};
@@ -76,15 +77,14 @@ pub(crate) fn ran_on(
     }
     for entry in world.history(group).newest_first() {
         let Some(record) = &entry.record else { continue };
-        for (at, unit) in record.plan.units.iter().enumerate() {
+        for PlacedImageStep { at, step, image } in record.plan.image_steps() {
             // A record names the nodes as they were before the change. Only for a service with a single possible node
             // is that also where the new image ran.
-            if is(&unit.to.image)
-                && unit.edits_image()
+            if is(&image.to.image)
                 && entry.unit_state(at) == UnitState::Done
-                && is_bound(world, &unit.service_id, &unit.node)
+                && is_bound(world, &image.service, &step.hosts)
             {
-                note(&unit.node, entry.slot.labels.at.or(entry.slot.created));
+                note(&step.hosts, entry.slot.labels.at.or(entry.slot.created));
             }
         }
     }
@@ -98,7 +98,7 @@ pub(crate) fn ran_on(
 }
 
 /// Returns whether this host is the only candidate node of a service.
-fn is_bound(world: &World, service: &str, host: &str) -> bool {
+fn is_bound(world: &World, service: &ServiceId, host: &str) -> bool {
     let candidates = world.services.get(service).map(|service| world.candidates(service)).unwrap_or_default();
     matches!(candidates.as_slice(), [node] if node.hostname == host)
 }
@@ -131,6 +131,7 @@ fn list(names: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::NodeId;
     use crate::sample;
     use crate::world::Observation;
 
@@ -211,7 +212,7 @@ mod tests {
             ..sample::task("1", &service, "a", TaskState::Shutdown, 600)
         };
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![ran] }, sample::NOW);
-        let ids: Vec<&str> = world.nodes.keys().map(String::as_str).collect();
+        let ids: Vec<&str> = world.nodes.keys().map(NodeId::as_str).collect();
         let lands = landings(&world, &group, &service, &image("1"));
         let seen: Vec<_> = lands.iter().map(|land| (land.node.clone(), land.ran)).collect();
         assert_eq!(seen, [(format!("vm ({})", ids[0]), true), (format!("vm ({})", ids[1]), false)]);

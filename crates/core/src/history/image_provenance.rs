@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::image::is_named;
+use crate::plan::Step;
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind, Service};
@@ -50,8 +51,8 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
     let named = history.newest_first().find(|entry| {
         let plan = entry.record.iter().map(|record| &record.plan);
         plan.into_iter().any(|plan| {
-            let mut units = plan.units.iter().filter(|unit| unit.service_id == service.id);
-            units.any(|unit| is_named(text, &unit.to.image) || is_named(text, &unit.from.image))
+            let mut units = plan.units.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
+            units.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
                 || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
         })
     });

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::external_event_detection::{node_edits, value_left};
 use super::service_update::TOLERANCE;
+use crate::id::NodeId;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, operator_name};
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
@@ -125,7 +126,7 @@ fn events_of<'a>(world: &'a World, node: &'a Node) -> impl DoubleEndedIterator<I
 }
 
 /// Returns when the newest known task of a node was created.
-fn newest_task(world: &World, node: &str) -> Option<Time> {
+fn newest_task(world: &World, node: &NodeId) -> Option<Time> {
     let stored = world.tasks_on_node(node, Time(i64::MIN)).unwrap_or_default();
     stored.iter().filter_map(|task| task.created).chain(world.memory().newest_task(node)).max()
 }
@@ -229,9 +230,12 @@ mod tests {
         let plan = serde_json::json!({"v": 2, "id": "", "created": "", "group": "swarm/nodes", "parent": seq - 1,
         "kind": "node", "units": [unit], "findings": []});
         let plan = serde_json::from_value(plan).unwrap();
-        let record = crate::plan::ChangeRecord { v: 2, change: id.clone(), plan, extra: serde_json::Map::new() };
+        let record = crate::plan::ChangeRecord { v: 2, change: id.clone().into(), plan, extra: serde_json::Map::new() };
         let slot = ChangeSlot { written: Some(ago(minutes)), ..slot };
-        [Observation::ChangeSlot(Box::new(slot)), Observation::Record { change: id, record: Some(Box::new(record)) }]
+        [
+            Observation::ChangeSlot(Box::new(slot)),
+            Observation::Record { change: id.into(), record: Some(Box::new(record)) },
+        ]
     }
 
     #[test]

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, UnitState};
 use crate::pins::PinScope;
-use crate::plan::{SpecEdit, Unit};
+use crate::plan::{ImageStep, SpecEdit};
 use crate::registry::FactQuery;
 use crate::swarm::GroupKey;
 use crate::swarm::{EditableFields, PLACEMENT, PLATFORMS, Service, SpecField};
@@ -17,7 +18,7 @@ use crate::world::World;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CandidateSource {
     /// A change in the journal; holds its id.
-    Change(String),
+    Change(ChangeId),
     /// The engine's previous spec.
     EnginePrevious,
     /// An old task in the service's task history.
@@ -47,7 +48,7 @@ impl CandidateSource {
     }
 
     /// Returns the id of the change, if the source is one.
-    pub fn change(&self) -> Option<&str> {
+    pub fn change(&self) -> Option<&ChangeId> {
         if let Self::Change(change) = self { Some(change) } else { None }
     }
 
@@ -73,7 +74,7 @@ pub struct RollbackTarget {
     /// The source from which the target is known.
     pub source: CandidateSource,
     /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
-    pub undoes: Option<String>,
+    pub undoes: Option<ChangeId>,
     /// The time at which the service last had the image, if known.
     pub at: Option<Time>,
 }
@@ -101,7 +102,7 @@ pub(super) fn unit_of<'a>(
     group: &GroupKey,
     entry: &'a ChangeEntry,
     service: &Service,
-) -> Result<Option<(&'a Unit, UnitState)>, String> {
+) -> Result<Option<(&'a ImageStep, UnitState)>, ChangeId> {
     if entry.slot.labels.state == ChangeState::Abandoned {
         return Ok(None);
     }
@@ -109,10 +110,7 @@ pub(super) fn unit_of<'a>(
         let gone = world.history(group).is_gone(entry);
         return if gone { Ok(None) } else { Err(entry.slot.change.clone()) };
     };
-    let units = record.plan.units.iter().enumerate();
-    let mut found =
-        units.filter(|(_, unit)| unit.service_id == service.id && unit.action.is_active() && unit.edits_image());
-    Ok(found.next().map(|(at, unit)| (unit, entry.unit_state(at))))
+    Ok(record.plan.image_update(&service.id).map(|placed| (placed.image, entry.unit_state(placed.at))))
 }
 
 /// A change that edited a service, with the service's editable fields before and after it.

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use super::drift::{DriftAuthor, likely_author};
+use crate::id::{ChangeId, ServiceId};
 use crate::image::same;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, GroupHistory, KnownEvents, ServiceAction,
     UnitState, may_be_same_revision,
 };
-use crate::plan::Unit;
+use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step};
 use crate::registry::FactQuery;
 use crate::swarm::{
     DATABASE, FORCE, GroupKey, REPLICAS, RollbackOrigin, STACK_IMAGE, Service, SpecDifference, member_of,
@@ -23,7 +24,7 @@ pub(super) const TOLERANCE: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ServiceUpdate<'a> {
     group: &'a GroupKey,
-    service_id: &'a str,
+    service_id: &'a ServiceId,
     pub(super) when: EventTime,
     edit: UpdateEdit<'a>,
     /// The revision of the spec that it led to, if that is known.
@@ -146,7 +147,7 @@ impl<'a> ServiceUpdate<'a> {
 
     /// Returns whether it brought the service this image.
     pub(super) fn brought(&self, service: &Service) -> bool {
-        self.service_id == service.id && matches!(self.edit, UpdateEdit::Image { to, .. } if same(to, service.image()))
+        self.service_id == &service.id && matches!(self.edit, UpdateEdit::Image { to, .. } if same(to, service.image()))
     }
 
     /// Returns whether a change explains the update: it was open at that time, and its record names the image or the edited
@@ -172,9 +173,8 @@ impl<'a> ServiceUpdate<'a> {
         let history = world.history(self.group);
         let may_explain = |entry: &ChangeEntry| {
             let Some(record) = &entry.record else { return self.ended(entry).is_some() || !history.is_gone(entry) };
-            let is_of = |(_, unit): &(usize, &Unit)| unit.service_id == self.service_id && unit.edits_image();
-            let mut units = record.plan.active().filter(is_of);
-            units.any(|(at, unit)| {
+
+            record.plan.image_update(self.service_id).is_some_and(|PlacedImageStep { at, image: unit, .. }| {
                 let is_forward = same(&unit.to.image, to) && self.may_be_forward(entry, at, unit);
                 is_forward || (may_go_back(entry, at) && same(&unit.from.image, to))
             })
@@ -184,7 +184,7 @@ impl<'a> ServiceUpdate<'a> {
 
     /// Returns whether an update to a unit's image may be the unit's own. After a change was superseded, another client may
     /// bring the same image: to a service that the change never reached, or from an image that it never knew.
-    fn may_be_forward(&self, entry: &ChangeEntry, at: usize, unit: &Unit) -> bool {
+    fn may_be_forward(&self, entry: &ChangeEntry, at: usize, unit: &ImageStep) -> bool {
         match (entry.unit_state(at), self.edit) {
             (UnitState::Untouched, _) => !entry.slot.labels.state.is_terminal(),
             (UnitState::Superseded, UpdateEdit::Image { from, .. }) => same(&unit.from.image, from),
@@ -227,12 +227,12 @@ impl<'a> ServiceUpdate<'a> {
             };
             // The states of an open change are written after its updates.
             let is_begun = |at| !entry.slot.labels.state.is_terminal() || entry.unit_state(at) != UnitState::Untouched;
-            let of_service = record.plan.active().filter(|(_, unit)| unit.service_id == self.service_id);
+            let of_service = record.plan.active().filter(|(_, unit)| unit.is_on(self.service_id));
             let mut units = of_service.filter(|(at, _)| is_begun(*at)).peekable();
             if units.peek().is_none() {
                 continue;
             }
-            let is_by = |(at, unit): (usize, &Unit)| {
+            let is_by = |(at, unit): (usize, &Step)| {
                 let edits = |part| edits(unit, part, may_go_back(entry, at));
                 parts.iter().all(edits) && (!is_forced || edits_path(unit, FORCE))
             };
@@ -269,11 +269,11 @@ enum UpdateAuthor<'a> {
     Pinnace,
     AnotherClient,
     /// Not known before the record of this change is read.
-    Unread(&'a str),
+    Unread(&'a ChangeId),
 }
 
-fn edits_path(unit: &Unit, path: &str) -> bool {
-    unit.edits.iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
+fn edits_path(unit: &Step, path: &str) -> bool {
+    unit.edits().iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
 }
 
 /// Returns whether a change may have restored what a unit had edited. One that is done, superseded or was never begun has
@@ -287,9 +287,9 @@ fn may_go_back(entry: &ChangeEntry, unit: usize) -> bool {
 }
 
 /// Returns whether a unit edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.
-fn edits(unit: &Unit, part: &SpecDifference, goes_back: bool) -> bool {
+fn edits(unit: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     match unit.replicas().filter(|_| part.path == REPLICAS) {
-        Some((before, after)) => part.after == Some(after) || (goes_back && part.after == Some(before)),
+        Some(Replicas { from, to }) => part.after == Some(to) || (goes_back && part.after == Some(from)),
         None => edits_path(unit, &part.path),
     }
 }

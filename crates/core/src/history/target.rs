@@ -11,9 +11,10 @@ use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, RollbackTarget, undone, unit_of};
 use crate::history::{ImageEvidence, evidence};
+use crate::id::ChangeId;
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, UnitState, short_id};
-use crate::plan::PlanKind;
+use crate::plan::{PlanKind, Step};
 use crate::registry::{FactQuery, Facts};
 use crate::swarm::GroupKey;
 use crate::swarm::Service;
@@ -40,7 +41,7 @@ pub enum TargetSearch {
     /// The target was found.
     Found(Box<RollbackTarget>),
     /// The service was already rolled back by this change, and still runs its result.
-    AlreadyRolledBack(String),
+    AlreadyRolledBack(ChangeId),
     /// No earlier image is proven to have run well.
     NoneKnown,
     /// The search needs the answers to these queries first.
@@ -101,7 +102,7 @@ impl KnownBuilds<'_> {
     fn has_named(self, tag: &str, digest: &Digest) -> bool {
         let is_it = |image: &str| image.split('@').next() == Some(tag) && digest_of(image).as_ref() == Some(digest);
         let records = self.world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-        let mut units = records.flat_map(|record| &record.plan.units);
+        let mut units = records.flat_map(|record| &record.plan.units).filter_map(Step::service);
         self.world.members(self.group).any(|service| is_it(service.image()))
             || units.any(|unit| is_it(&unit.from.image) || is_it(&unit.to.image))
     }
@@ -156,7 +157,7 @@ pub(crate) fn journal_way(
     facts: &Facts,
     group: &GroupKey,
     service: &Service,
-) -> Result<Option<TargetSearch>, String> {
+) -> Result<Option<TargetSearch>, ChangeId> {
     let (mut now, mut redeployed) = (service.places.clone(), None);
     let deployed = external_deploy(world, group, service);
     let builds = KnownBuilds { world, facts, group };

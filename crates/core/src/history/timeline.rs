@@ -11,7 +11,7 @@ use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
-use crate::plan::{PlanKind, Scope, Unit, UnitAction, plural};
+use crate::plan::{PlanKind, Scope, Step, UnitAction, Values, plural};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::time::Time;
@@ -94,7 +94,7 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
 fn concerns(entry: &ChangeEntry, scope: &Scope) -> bool {
     let units = entry.record.as_ref().map(|record| &record.plan.units);
     units.is_none_or(|units| {
-        let is_of = |unit: &Unit| unit.action != UnitAction::None && scope.names(&unit.member, &unit.service);
+        let is_of = |unit: &Step| unit.action != UnitAction::None && scope.names(&unit.member, &unit.name);
         *scope == Scope::Group || units.iter().any(is_of)
     })
 }
@@ -263,21 +263,23 @@ fn describe_change(entry: &ChangeEntry) -> String {
     if record.plan.kind == PlanKind::Nodes {
         return clean(&record.plan.describe_nodes());
     }
-    let active: Vec<&Unit> = record.plan.active().map(|(_, unit)| unit).collect();
+    let active: Vec<&Step> = record.plan.active().map(|(_, unit)| unit).collect();
     let Some(first) = active.first() else {
         return if record.plan.changes_pins() { "pins only".to_owned() } else { "no change".to_owned() };
     };
-    if let Some((from, to)) = first.value_edit() {
+    let Values { from, to } = first.values(short);
+    if first.image().is_none() {
         return clean(&match active.as_slice() {
             [unit] => format!("{}: {from} → {to}", unit.member),
             [_, others @ ..] => format!("{}: {from} → {to}, and {} more", first.member, others.len()),
             [] => String::new(),
         });
     }
-    let same = active.iter().all(|unit| unit.to.image == first.to.image);
+    let target = |step: &Step| step.values(str::to_owned).to;
+    let same = active.iter().all(|step| target(step) == target(first));
     let word = record.plan.image_verb();
     let more = if same { String::new() } else { " and others".to_owned() };
-    let image = short(&first.to.image);
+    let image = to;
     let count = active.len();
     clean(&match active.as_slice() {
         [unit] => format!("{}: {word}{image}", unit.member),

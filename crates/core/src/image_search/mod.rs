@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::check::is_answered;
 use crate::history::{deploy_origin, known};
+use crate::id::ChangeId;
 use crate::image::ImageRef;
 use crate::registry::{Fact, FactQuery, Facts};
 use crate::swarm::{GroupKey, Service};
@@ -37,7 +38,7 @@ pub struct ImageUse {
     /// The operator or client that brought it; empty if that is not known.
     pub by: String,
     /// The id of the change that brought it.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
     /// The state of its tag in the registry.
     pub newer: NewerBuild,
     /// The reason why the image matches, if it is not named as it was searched for.
@@ -155,7 +156,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
                     since: earlier.last,
                     is_least: false,
                     by: String::new(),
-                    change: earlier.source.change().map(str::to_owned),
+                    change: earlier.source.change().cloned(),
                     newer: newer_build(image, facts, &mut result.wants),
                     detail,
                 });

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::slot::number_mistake;
 use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT, VERSION};
+use crate::id::ChangeId;
 use crate::plan::{ChangeRecord, PlanKind};
 use crate::swarm::GroupKey;
 use crate::time::Time;
@@ -144,7 +145,7 @@ fn slot(
 ) -> AuditedContent {
     #[derive(serde::Deserialize)]
     struct SlotData {
-        change: String,
+        change: ChangeId,
     }
     let version = labels.get(LABEL_V).and_then(|v| v.parse::<u32>().ok());
     if version.is_some_and(|v| v > VERSION) {
@@ -163,7 +164,7 @@ fn slot(
         }
         None => match &change {
             Err(error) => Some(format!("its data is not that of a change: {error}")),
-            Ok(change) if labels.get("pinnace.change") != Some(change) => {
+            Ok(change) if labels.get("pinnace.change") != Some(&change.to_string()) => {
                 Some("its labels and its data name different changes".to_owned())
             }
             Ok(_) => None,
@@ -431,16 +432,16 @@ mod tests {
             findings: Vec::new(),
             extra: serde_json::Map::new(),
         };
-        ChangeRecord { v: 1, change: change(seq), plan, extra: serde_json::Map::new() }
+        ChangeRecord { v: 1, change: change(seq).into(), plan, extra: serde_json::Map::new() }
     }
 
-    fn stored(change: &str, data: &[u8]) -> AuditedConfig {
+    fn stored(change: &ChangeId, data: &[u8]) -> AuditedConfig {
         let name = format!("{RECORD}{change}");
         AuditedConfig::read(&name, 1, None, &name, &BTreeMap::new(), data).unwrap()
     }
 
     fn record(seq: u64) -> AuditedConfig {
-        stored(&change(seq), &serde_json::to_vec(&record_of(seq)).unwrap())
+        stored(&change(seq).as_str().into(), &serde_json::to_vec(&record_of(seq)).unwrap())
     }
 
     /// Returns the faults in one word each, with the ends of their configs' names.
@@ -471,7 +472,7 @@ mod tests {
     #[test]
     fn what_may_run_or_has_the_pins_in_force_is_never_removed() {
         use ChangeState::{Done, Failed, Running};
-        let bad = |seq: u64| stored(&change(seq), b"not json");
+        let bad = |seq: u64| stored(&change(seq).as_str().into(), b"not json");
         let all = [slot(1, Done), bad(1), slot(2, Done), bad(2), slot(3, Failed), bad(3), slot(4, Running), bad(4)];
         let row = |config: &str, word| (config.to_owned(), word);
         assert_eq!(
@@ -494,9 +495,9 @@ mod tests {
             (slot_with(3, Done, |labels| drop(labels.insert("pinnace.text".into(), "stack/other".into()))), "remove"),
             (slot_with(3, Done, |labels| drop(labels.insert("pinnace.change".into(), change(2)))), "remove"),
             (newer, "keep"),
-            (stored("x", br#"{"v":3}"#), "keep"),
-            (stored("x", "[".repeat(500).as_bytes()), "remove"),
-            (stored("x", &vec![b'x'; 900_000]), "remove"),
+            (stored(&"x".into(), br#"{"v":3}"#), "keep"),
+            (stored(&"x".into(), "[".repeat(500).as_bytes()), "remove"),
+            (stored(&"x".into(), &vec![b'x'; 900_000]), "remove"),
             (record(9), "remove"),
         ] {
             let found = faults(&[&good[..], std::slice::from_ref(&entry)].concat(), &[]);
@@ -514,7 +515,7 @@ mod tests {
     fn records_of_a_newer_pinnace_stay_also_in_the_format_of_this_one() {
         use ChangeState::{Done, Running};
         let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "3".into())));
-        let bad = stored(&change(4), b"not json");
+        let bad = stored(&change(4).as_str().into(), b"not json");
         let all =
             [slot(1, Done), record(1), newer(2, Done), record(2), newer(3, Done), record(3), newer(4, Running), bad];
         let row = |config: &str| (config.to_owned(), "keep");
@@ -524,8 +525,8 @@ mod tests {
     #[test]
     fn a_running_change_stays_although_its_record_is_that_of_another() {
         use ChangeState::{Done, Failed, Running};
-        let other = ChangeRecord { change: change(2), ..record_of(9) };
-        let other = stored(&change(2), &serde_json::to_vec(&other).unwrap());
+        let other = ChangeRecord { change: change(2).into(), ..record_of(9) };
+        let other = stored(&change(2).as_str().into(), &serde_json::to_vec(&other).unwrap());
         for (state, word) in [(Running, "keep"), (Done, "keep"), (Failed, "remove")] {
             let all = [slot(1, Done), record(1), slot(2, state), other.clone()];
             assert_eq!(faults(&all, &[]), [("2".to_owned(), word)], "{state:?}");
@@ -537,7 +538,7 @@ mod tests {
         let record = |seq| {
             let record = record_of(seq);
             let name = format!("{RECORD}refused-{seq}");
-            let record = ChangeRecord { change: format!("refused-{seq}"), ..record };
+            let record = ChangeRecord { change: format!("refused-{seq}").into(), ..record };
             AuditedConfig::read(&name, 1, None, &name, &BTreeMap::new(), &serde_json::to_vec(&record).unwrap()).unwrap()
         };
         let own = |seq| {

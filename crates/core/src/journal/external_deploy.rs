@@ -8,10 +8,9 @@
 use serde_json::Value;
 
 use super::VERSION;
+use crate::id::{ChangeId, ServiceId};
 use crate::image::Digest;
-use crate::plan::{
-    ChangeRecord, CredentialOrigin, PlanKind, SpecImage, TaskImpact, Unit, UnitAction, UnitObject, UnknownKeys,
-};
+use crate::plan::{ChangeRecord, ImageStep, PlanKind, SpecImage, Step, StepKind, UnitAction, UnknownKeys};
 use crate::swarm::{EditableFields, SpecField, UntouchedHash};
 use crate::time::Time;
 
@@ -19,9 +18,9 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExternalDeploy {
     /// The id of the record that holds the observation.
-    pub record: String,
+    pub record: ChangeId,
     /// The engine's id of the service.
-    pub service_id: String,
+    pub service_id: ServiceId,
     /// The service's name.
     pub service: String,
     /// The member that the service belonged to.
@@ -42,56 +41,35 @@ pub struct ExternalDeploy {
 
 impl ExternalDeploy {
     /// Returns the unit that holds the observation in a record.
-    pub(crate) fn unit(&self) -> Unit {
+    pub(crate) fn unit(&self) -> Step {
         let image = SpecImage { image: self.places.image.clone(), digest: self.digest.clone() };
         let mut extra = UnknownKeys::new();
         for (key, place) in [("platforms", &self.places.platforms), ("force", &self.places.force)] {
             extra.insert(key.to_owned(), serde_json::to_value(place).unwrap_or(Value::Null));
         }
-        Unit {
-            object: UnitObject::Service,
-            service: self.service.clone(),
-            service_id: self.service_id.clone(),
-            member: self.member.clone(),
-            node: self.node.clone(),
-            action: UnitAction::None,
-            from: image.clone(),
-            to: image,
-            reasons: Vec::new(),
-            effect: TaskImpact::default(),
-            edits: Vec::new(),
-            rest: self.rest.clone(),
-            engine_rolls_back: false,
-            credentials: CredentialOrigin::default(),
-            notes: Vec::new(),
-            lands: Vec::new(),
-            unchecked: None,
-            from_ran: false,
-            from_failed: false,
-            undoes_rollback: false,
-            changes_data: false,
-            tasks: Vec::new(),
-            extra,
-        }
+        let kind = StepKind::Image(ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone()));
+        let (member, hosts) = (self.member.clone(), self.node.clone());
+        Step { member, hosts, extra, ..Step::new(&self.service, UnitAction::None, kind) }
     }
 
-    fn read(record: &ChangeRecord, unit: &Unit) -> Option<Self> {
+    fn read(record: &ChangeRecord, unit: &Step) -> Option<Self> {
         let place = |key: &str| -> Option<SpecField> { serde_json::from_value(unit.extra.get(key)?.clone()).ok() };
+        let image = unit.image()?;
         let places = EditableFields {
-            image: unit.to.image.clone(),
+            image: image.to.image.clone(),
             platforms: place("platforms")?,
             force: place("force")?,
             update: None,
         };
         Some(Self {
             record: record.change.clone(),
-            service_id: unit.service_id.clone(),
-            service: unit.service.clone(),
+            service_id: image.service.clone(),
+            service: unit.name.clone(),
             member: unit.member.clone(),
-            node: unit.node.clone(),
+            node: unit.hosts.clone(),
             places,
-            digest: unit.to.digest.clone(),
-            rest: unit.rest.clone(),
+            digest: image.to.digest.clone(),
+            rest: image.rest.clone(),
             at: Some(record.plan.created),
             by: record.extra.get("by").and_then(Value::as_str).unwrap_or_default().to_owned(),
         })

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::id::{NodeId, ServiceId};
 use crate::swarm::{GroupKey, HealthState, SpecDifference};
 use crate::time::Time;
 
@@ -35,7 +36,7 @@ pub enum ExternalEventKind {
         /// The service's group.
         group: GroupKey,
         /// The engine's id of the service.
-        service_id: String,
+        service_id: ServiceId,
         /// The service's name.
         service: String,
         /// The member of the group that the service belongs to.
@@ -53,7 +54,7 @@ pub enum ExternalEventKind {
         /// The service's group.
         group: GroupKey,
         /// The engine's id of the service.
-        service_id: String,
+        service_id: ServiceId,
         /// The service's name.
         service: String,
         /// The member of the group that the service belongs to.
@@ -74,7 +75,7 @@ pub enum ExternalEventKind {
         /// The service's group.
         group: GroupKey,
         /// The engine's id of the service.
-        service_id: String,
+        service_id: ServiceId,
         /// The service's name.
         service: String,
         /// The member of the group that the service belongs to.
@@ -85,7 +86,7 @@ pub enum ExternalEventKind {
     /// A node takes other work than before, or none; or a client changed its role or labels.
     Node {
         /// The engine's id of the node.
-        id: String,
+        id: NodeId,
         /// The host name.
         name: String,
         /// The condition since then: `drained`, `paused`, `down` or `active`; or else what was done: `promoted`, `demoted` or
@@ -100,7 +101,7 @@ pub enum ExternalEventKind {
         /// The service's group.
         group: GroupKey,
         /// The engine's id of the service.
-        service_id: String,
+        service_id: ServiceId,
         /// The service's name.
         service: String,
         /// The member of the group that the service belongs to.
@@ -144,7 +145,7 @@ pub struct EventService<'a> {
     /// The service's group.
     pub group: &'a GroupKey,
     /// The engine's id of the service.
-    pub id: &'a str,
+    pub id: &'a ServiceId,
     /// The service's name.
     pub name: &'a str,
     /// The member of the group that the service belongs to.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, UnitState};
 use crate::plan::ChangeRecord;
 use crate::time::Time;
@@ -106,16 +107,16 @@ pub struct UnreadableRecord {
 pub struct GroupHistory {
     entries: BTreeMap<u64, ChangeEntry>,
     /// The ids of changes whose record does not exist: reading it again is useless.
-    gone: BTreeSet<String>,
+    gone: BTreeSet<ChangeId>,
     /// The records that exist and cannot be read, by the ids of their changes.
-    unreadable: BTreeMap<String, UnreadableRecord>,
+    unreadable: BTreeMap<ChangeId, UnreadableRecord>,
     /// The records that belong to another change than the slot that names them, by the number of the slot; each with its
     /// change.
-    misplaced: BTreeMap<u64, (String, UnreadableRecord)>,
+    misplaced: BTreeMap<u64, (ChangeId, UnreadableRecord)>,
     /// The external deploys, newest first; `None` until they were read.
     seen: Option<Vec<ExternalDeploy>>,
     /// The images that this machine's own log knows, each with the id of its service.
-    known_here: BTreeSet<(String, String)>,
+    known_here: BTreeSet<(ServiceId, String)>,
 }
 
 impl GroupHistory {
@@ -144,10 +145,10 @@ impl GroupHistory {
     }
 
     /// Adds a change's record; `None` means that it does not exist.
-    pub(crate) fn learn_record(&mut self, change: &str, record: Option<ChangeRecord>) {
+    pub(crate) fn learn_record(&mut self, change: &ChangeId, record: Option<ChangeRecord>) {
         match record {
             Some(record) => {
-                for entry in self.entries.values_mut().filter(|entry| entry.slot.change == change) {
+                for entry in self.entries.values_mut().filter(|entry| entry.slot.change == *change) {
                     if entry.slot.is_described_by(&record) {
                         entry.record = Some(record.clone());
                         continue;
@@ -168,7 +169,7 @@ impl GroupHistory {
     }
 
     /// Adds a change whose record cannot be read.
-    pub(crate) fn learn_unreadable(&mut self, change: &str, record: UnreadableRecord) {
+    pub(crate) fn learn_unreadable(&mut self, change: &ChangeId, record: UnreadableRecord) {
         self.unreadable.insert(change.to_owned(), record);
     }
 
@@ -187,7 +188,7 @@ impl GroupHistory {
     }
 
     /// Replaces the group's external deploys by those of all sources, and the images that this machine's log knows.
-    pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(String, String)>) {
+    pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(ServiceId, String)>) {
         self.known_here = known_here;
         seen.sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
         self.seen = Some(seen);
@@ -200,7 +201,7 @@ impl GroupHistory {
     }
 
     /// Returns the images that this machine's own log knows, each with the id of its service; empty until they were read.
-    pub(crate) fn known_here(&self) -> impl Iterator<Item = &(String, String)> {
+    pub(crate) fn known_here(&self) -> impl Iterator<Item = &(ServiceId, String)> {
         self.known_here.iter()
     }
 
@@ -258,7 +259,7 @@ impl GroupHistory {
     /// or if its record does not exist.
     ///
     /// `Err` holds the id of a change whose record must be read first.
-    pub fn pins(&self) -> Result<Option<&str>, &str> {
+    pub fn pins(&self) -> Result<Option<&str>, &ChangeId> {
         match self.in_force() {
             None => Ok(None),
             Some(entry) => match &entry.record {
@@ -318,9 +319,9 @@ mod tests {
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
         let mut log = GroupHistory::default();
         log.learn_slot(ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap(), Time(0));
-        log.learn_record("c", None);
+        log.learn_record(&"c".into(), None);
         assert_eq!(log.pins(), Ok(None));
         log.forget_missing();
-        assert_eq!(log.pins(), Err("c"));
+        assert_eq!(log.pins(), Err(&"c".into()));
     }
 }

@@ -30,7 +30,7 @@ impl<'a> KnownEvents<'a> {
     pub(crate) fn removal_before(&self, service: &Service) -> Option<Time> {
         let is_it = |event: &&ExternalEvent| {
             let is_removal = matches!(event.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. });
-            is_removal && event.service().is_some_and(|other| other.name == service.name && other.id != service.id)
+            is_removal && event.service().is_some_and(|other| other.name == service.name && other.id != &service.id)
         };
         self.all.iter().rev().find(is_it).map(|event| event.at)
     }

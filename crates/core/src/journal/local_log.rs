@@ -9,8 +9,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, UnitState, sightings as sightings_of};
-use crate::plan::ChangeRecord;
+use crate::plan::{ChangeRecord, Step};
 use crate::swarm::GroupKey;
 use crate::time::Time;
 
@@ -25,7 +26,7 @@ pub struct LocalEvent {
     /// The time by this machine's clock.
     pub at: Time,
     /// The change's id.
-    pub change: String,
+    pub change: ChangeId,
     /// The group that the change belongs to; `None` for an event of a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<GroupKey>,
@@ -96,7 +97,7 @@ pub enum LoggedEventKind {
 
 impl LocalEvent {
     /// Creates an event of the current format version.
-    pub fn new(at: Time, change: &str, group: &GroupKey, kind: LoggedEventKind) -> Self {
+    pub fn new(at: Time, change: &ChangeId, group: &GroupKey, kind: LoggedEventKind) -> Self {
         let what = AnyLoggedEventKind::Known(kind);
         Self { v: VERSION, at, change: change.to_owned(), group: Some(group.clone()), what }
     }
@@ -105,7 +106,7 @@ impl LocalEvent {
     pub fn of_cluster(at: Time, happened: ExternalEvent) -> Self {
         let group = happened.group().cloned();
         let what = AnyLoggedEventKind::Known(LoggedEventKind::Happened { happened: Box::new(happened) });
-        Self { v: VERSION, at, change: String::new(), group, what }
+        Self { v: VERSION, at, change: ChangeId::default(), group, what }
     }
 
     /// Returns the event's kind; `None` if this version does not know it.
@@ -139,7 +140,7 @@ pub fn external_events(events: &[LocalEvent]) -> Vec<ExternalEvent> {
 
 /// Returns the images that a group's services had by the events, each with the service's id: those before and after
 /// each change that was claimed from this machine, and those that were seen running.
-pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(String, String)> {
+pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(ServiceId, String)> {
     let is_claim = |event: &&LocalEvent| matches!(event.kind(), Some(LoggedEventKind::Claimed { .. }));
     let claimed: BTreeSet<&str> = events.iter().filter(is_claim).map(|event| event.change.as_str()).collect();
     let mut known = BTreeSet::new();
@@ -149,8 +150,8 @@ pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(String
             Some(LoggedEventKind::Seen { record }) => record,
             _ => continue,
         };
-        for unit in &record.plan.units {
-            known.extend([&unit.from.image, &unit.to.image].map(|image| (unit.service_id.clone(), image.clone())));
+        for of in record.plan.units.iter().filter_map(Step::service) {
+            known.extend([of.from, of.to].map(|spec| (of.id.clone(), spec.image.clone())));
         }
     }
     known
@@ -225,8 +226,8 @@ impl LoggedChange {
 }
 
 /// Folds events, in the order written, into changes by id.
-pub fn fold(events: impl IntoIterator<Item = LocalEvent>) -> BTreeMap<String, LoggedChange> {
-    let mut changes: BTreeMap<String, LoggedChange> = BTreeMap::new();
+pub fn fold(events: impl IntoIterator<Item = LocalEvent>) -> BTreeMap<ChangeId, LoggedChange> {
+    let mut changes: BTreeMap<ChangeId, LoggedChange> = BTreeMap::new();
     for event in events {
         let Some(group) = event.group.clone() else { continue };
         if matches!(event.kind(), Some(LoggedEventKind::Seen { .. } | LoggedEventKind::Happened { .. })) {
@@ -268,7 +269,7 @@ mod tests {
     }
 
     fn event(change: &str, kind: LoggedEventKind) -> LocalEvent {
-        LocalEvent::new(Time(1_800_000_000_000), change, &group(), kind)
+        LocalEvent::new(Time(1_800_000_000_000), &change.into(), &group(), kind)
     }
 
     #[test]

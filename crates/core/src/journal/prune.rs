@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ChangeSlot, ChangeState, LOG, RECORD, SLOT, UnitState};
-use crate::plan::{ChangeRecord, PlanKind};
+use crate::id::ChangeId;
+use crate::plan::{ChangeRecord, PlanKind, Step, Target};
 use crate::time::Time;
 
 /// The number of newest changes of a group that are always kept. A claim that is made after a stale read
@@ -36,14 +37,14 @@ pub enum JournalEntryContent {
     /// The record of a change, or of external deploys.
     Record {
         /// The change's id, from the config's name.
-        change: String,
+        change: ChangeId,
         /// The parsed record; `None` if it cannot be read.
         record: Option<Box<ChangeRecord>>,
     },
     /// The log of one owner's work on a change.
     Log {
         /// The change's id, from the config's name.
-        change: String,
+        change: ChangeId,
     },
 }
 
@@ -61,12 +62,12 @@ impl StoredConfig {
             JournalEntryContent::ChangeSlot(Box::new(ChangeSlot::read(id, index, created, name, labels)?))
         } else if let Some(change) = name.strip_prefix(RECORD) {
             JournalEntryContent::Record {
-                change: change.to_owned(),
+                change: change.into(),
                 record: serde_json::from_slice(data).ok().map(Box::new),
             }
         } else {
             let (change, _owner) = name.strip_prefix(LOG)?.rsplit_once('.')?;
-            JournalEntryContent::Log { change: change.to_owned() }
+            JournalEntryContent::Log { change: change.into() }
         };
         let text: usize = labels.iter().map(|(key, value)| key.len() + value.len()).sum();
         Some(Self { id: id.to_owned(), bytes: data.len() + name.len() + text, part })
@@ -82,8 +83,8 @@ struct DeletionChain {
 /// All stored objects: slots by group hash and number, records and logs by change.
 struct StoreIndex<'a> {
     slots: BTreeMap<&'a str, BTreeMap<u64, (&'a StoredConfig, &'a ChangeSlot)>>,
-    records: BTreeMap<&'a str, (&'a StoredConfig, Option<&'a ChangeRecord>)>,
-    logs: BTreeMap<&'a str, Vec<&'a StoredConfig>>,
+    records: BTreeMap<&'a ChangeId, (&'a StoredConfig, Option<&'a ChangeRecord>)>,
+    logs: BTreeMap<&'a ChangeId, Vec<&'a StoredConfig>>,
 }
 
 /// Returns the ids of the objects to remove. Each inner list belongs together and is removed in its order;
@@ -145,7 +146,7 @@ impl<'a> StoreIndex<'a> {
         store
     }
 
-    fn chain(&self, slot: Option<&StoredConfig>, change: &str) -> DeletionChain {
+    fn chain(&self, slot: Option<&StoredConfig>, change: &ChangeId) -> DeletionChain {
         let record = self.records.get(change).map(|(stored, _)| *stored);
         let logs = self.logs.get(change).into_iter().flatten().copied();
         let all: Vec<&StoredConfig> = slot.into_iter().chain(record).chain(logs).collect();
@@ -173,16 +174,16 @@ impl<'a> StoreIndex<'a> {
         let mut stays: BTreeSet<u64> = slots.keys().rev().take(NEWEST).copied().collect();
         let in_force = slots.values().rev().find(|(_, slot)| slot.labels.state == ChangeState::Done);
         stays.extend(in_force.map(|(_, slot)| slot.seq));
-        let mut good: BTreeSet<&str> = BTreeSet::new();
+        let mut good: BTreeSet<Target<'_>> = BTreeSet::new();
         for (seq, (_, slot)) in slots.iter().rev() {
-            let record = self.records.get(slot.change.as_str());
+            let record = self.records.get(&slot.change);
             let unread = matches!(record, Some((_, record)) if record.is_none_or(|record| record.v > super::VERSION));
             if unread || slot.is_foreign() || !slot.labels.state.is_terminal() {
                 stays.insert(*seq);
             }
             let units = record.and_then(|(_, record)| *record).into_iter().flat_map(|record| &record.plan.units);
             for (unit, letter) in units.zip(&slot.labels.units) {
-                if *letter == UnitState::Done && good.insert(&unit.service_id) {
+                if *letter == UnitState::Done && good.insert(unit.target()) {
                     stays.insert(*seq);
                 }
             }
@@ -193,8 +194,8 @@ impl<'a> StoreIndex<'a> {
     /// Returns the records that can never be claimed any more, and the logs of changes that no longer
     /// exist.
     fn strays(&self) -> Vec<DeletionChain> {
-        let claimed: BTreeSet<&str> =
-            self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| slot.change.as_str()).collect();
+        let claimed: BTreeSet<&ChangeId> =
+            self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| &slot.change).collect();
         let newest = |hash: &str| self.slots.get(hash).and_then(|slots| slots.keys().next_back()).copied();
         let dead = |record: &ChangeRecord| {
             let is_over = newest(&record.plan.group.hash()).is_some_and(|newest| newest > record.plan.parent);
@@ -209,7 +210,7 @@ impl<'a> StoreIndex<'a> {
     /// Returns the totals of each group's records of external deploys, and the removable ones, oldest
     /// first.
     fn seen(&self) -> Vec<(GroupUsage, Vec<DeletionChain>)> {
-        let mut groups: BTreeMap<String, Vec<(&str, &ChangeRecord)>> = BTreeMap::new();
+        let mut groups: BTreeMap<String, Vec<(&ChangeId, &ChangeRecord)>> = BTreeMap::new();
         for (change, (_, record)) in &self.records {
             let Some(record) =
                 record.filter(|one| one.plan.kind == PlanKind::ExternalDeploy && one.v <= super::VERSION)
@@ -218,14 +219,14 @@ impl<'a> StoreIndex<'a> {
             };
             groups.entry(record.plan.group.hash()).or_default().push((change, record));
         }
-        let of = |records: Vec<(&str, &ChangeRecord)>| {
-            let mut known: BTreeSet<&str> = BTreeSet::new();
+        let of = |records: Vec<(&ChangeId, &ChangeRecord)>| {
+            let mut known: BTreeSet<Target<'_>> = BTreeSet::new();
             let mut chains = Vec::new();
             let mut bytes = 0;
             // Ids start with the time, so they sort by age.
             for (change, record) in records.iter().rev() {
-                let services = record.plan.units.iter().map(|unit| unit.service_id.as_str());
-                let fresh = services.filter(|service| known.insert(service)).count();
+                let services = record.plan.units.iter().map(Step::target);
+                let fresh = services.filter(|service| known.insert(*service)).count();
                 let chain = self.chain(None, change);
                 bytes += chain.bytes;
                 if fresh == 0 {
@@ -264,7 +265,7 @@ mod tests {
             self.stored.push(one);
         }
 
-        fn record(&mut self, change: &str, kind: &str, parent: u64, v: u32, bytes: usize, services: &[&str]) {
+        fn record(&mut self, change: &ChangeId, kind: &str, parent: u64, v: u32, bytes: usize, services: &[&str]) {
             let unit = |name: &&str| {
                 json!({"service": name, "service_id": name, "member": "m", "node": "", "action": "new",
                 "from": {"image": "a", "digest": null}, "to": {"image": "b", "digest": null}, "reasons": [], "rest": ""})
@@ -282,7 +283,7 @@ mod tests {
             let labels = labels.into_iter().chain([("pinnace.state", state.into()), ("pinnace.units", letters.into())]);
             let labels = labels.map(|(key, value)| (key.to_owned(), value)).collect();
             self.put(&format!("{SLOT}{}.{seq}", self.group.hash()), &labels, 100, b"{}");
-            self.record(&change, "pin", seq - 1, v, bytes, &["one", "two"][..letters.len().min(2)]);
+            self.record(&change.as_str().into(), "pin", seq - 1, v, bytes, &["one", "two"][..letters.len().min(2)]);
             self.put(&format!("{LOG}{change}.o"), &BTreeMap::new(), 100, b"{}");
         }
 
@@ -355,7 +356,7 @@ mod tests {
         (1..=60).for_each(|seq| unread.change(seq, "failed", "U", 1, 1000));
         for one in &mut unread.stored {
             if let JournalEntryContent::Record { change, record } = &mut one.part
-                && change == "shop-2"
+                && *change == "shop-2"
             {
                 *record = None;
             }
@@ -380,11 +381,11 @@ mod tests {
     #[test]
     fn a_record_without_a_slot_goes_once_it_cannot_be_claimed() {
         let mut shelf = StoreSample::new("stack/shop");
-        shelf.record("first", "pin", 0, 1, 10, &[]);
+        shelf.record(&"first".into(), "pin", 0, 1, 10, &[]);
         assert_eq!(shelf.gone(), (vec![], vec![]), "its claim may still be made");
         (1..=3).for_each(|seq| shelf.change(seq, "done", "d", 1, 10));
         for (change, parent, v) in [("late", 2, 1), ("next", 3, 1), ("ahead", 4, 1), ("newer", 1, 3)] {
-            shelf.record(change, "pin", parent, v, 10, &[]);
+            shelf.record(&change.into(), "pin", parent, v, 10, &[]);
         }
         shelf.put(&format!("{LOG}lost.o"), &BTreeMap::new(), 10, b"{}");
         let wanted = ["pinnace.r.first", "pinnace.r.late", "pinnace.l.lost.o"];
@@ -397,7 +398,7 @@ mod tests {
         shelf.change(1, "done", "d", 1, 10);
         for at in 10..70 {
             let services: &[&str] = if at == 12 { &["rare", "web"] } else { &["web"] };
-            shelf.record(&format!("s{at}"), "seen", 0, 1, 10, services);
+            shelf.record(&format!("s{at}").into(), "seen", 0, 1, 10, services);
         }
         let wanted: Vec<String> = (10..21).filter(|at| *at != 12).map(|at| format!("{RECORD}s{at}")).collect();
         assert_eq!(shelf.gone(), (vec![], wanted));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, UnitState, UpdateIntent, VERSION};
+use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
 use crate::swarm::GroupKey;
 use crate::time::Time;
@@ -23,7 +24,7 @@ pub struct ChangeSlot {
     /// The protocol version that the change needs; a slot above [`VERSION`] is only displayed.
     pub v: u32,
     /// The change's id, a `UUIDv7`.
-    pub change: String,
+    pub change: ChangeId,
     /// The first 20 hexadecimal digits of the SHA-256 of the group's text.
     pub group_hash: String,
     /// The mutable part.
@@ -154,7 +155,7 @@ impl ChangeSlot {
             written: None,
             seq,
             v,
-            change,
+            change: change.into(),
             group_hash: group_hash.to_owned(),
             labels: SlotContent { extra: left, ..read },
         })

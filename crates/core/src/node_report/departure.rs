@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::id::NodeId;
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{Availability, Node, NodeState, Service, ServiceMode, Task, TaskState};
@@ -90,7 +91,7 @@ fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
 
 /// Returns the queries for the task histories that tell which tasks left a node, and which ones an update replaced.
 pub(super) fn queries(world: &World, node: &Node, tasks: &[Task]) -> BTreeSet<FactQuery> {
-    let services = left(world, node, tasks, None).into_iter().map(|task| task.service.as_str());
+    let services = left(world, node, tasks, None).into_iter().map(|task| &task.service);
     services.filter(|id| !world.knows_history(id)).map(|id| FactQuery::Tasks(id.to_owned())).collect()
 }
 
@@ -99,7 +100,7 @@ pub(super) fn on_one_node(world: &World, moved: &[MovedTask]) -> Vec<(String, St
     let names: BTreeSet<&str> = moved.iter().map(|task| task.service.as_str()).collect();
     let alone = |service: &Service| {
         let wants_several = matches!(service.mode, ServiceMode::Replicated(replicas) if replicas > 1);
-        let nodes: BTreeSet<&String> = world
+        let nodes: BTreeSet<&NodeId> = world
             .tasks(&service.id)
             .iter()
             .filter(|task| super::runs(task))

@@ -8,7 +8,10 @@ pub use departure::{MovedTask, describe_moves};
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{ConditionOrigin, NodeCondition, node_conditions};
-use crate::plan::{DrainForecast, ManagerVotes, NodeAction, TaskFate, TaskForecast, Unit, drain_queries, tasks_on};
+use crate::id::{NodeId, ServiceId};
+use crate::plan::{
+    DrainForecast, ManagerVotes, NodeAction, Step, Target, TaskFate, TaskForecast, drain_queries, tasks_on,
+};
 use crate::registry::FactQuery;
 use crate::swarm::{
     Availability, GroupKey, Health, HealthState, Node, NodeState, Service, ServiceMode, Task, TaskState,
@@ -70,7 +73,7 @@ pub struct NodeDependent {
 
 /// Makes the report on a node, by its id; its tasks count if they were read at `from` or later. `None` if the swarm has no
 /// such node.
-pub fn node_report(world: &World, id: &str, from: Time, now: Time) -> Option<NodeReport> {
+pub fn node_report(world: &World, id: &NodeId, from: Time, now: Time) -> Option<NodeReport> {
     let node = world.nodes.get(id)?;
     let tasks = world.tasks_on_node(id, from);
     let votes = || ManagerVotes::new(world.nodes.values()).after_stop(node);
@@ -95,7 +98,7 @@ pub fn node_report(world: &World, id: &str, from: Time, now: Time) -> Option<Nod
 }
 
 /// Returns the queries for what a report needs and does not know yet.
-pub fn node_report_queries(world: &World, id: &str) -> BTreeSet<FactQuery> {
+pub fn node_report_queries(world: &World, id: &NodeId) -> BTreeSet<FactQuery> {
     let mut queries = crate::history::condition_queries(world);
     if world.nodes.get(id).is_some_and(|node| node.state == NodeState::Ready) {
         queries.extend(drain_queries(world, &[id.to_owned()].into()));
@@ -131,7 +134,7 @@ fn runs(task: &Task) -> bool {
 /// Returns whether a service has a running task on another node that responds.
 fn runs_elsewhere(world: &World, node: &Node, service: &Service) -> bool {
     let responds =
-        |id: &String| *id != node.id && world.nodes.get(id).is_some_and(|other| other.state == NodeState::Ready);
+        |id: &NodeId| *id != node.id && world.nodes.get(id).is_some_and(|other| other.state == NodeState::Ready);
     world.tasks(&service.id).iter().any(|task| runs(task) && task.node.as_ref().is_some_and(responds))
 }
 
@@ -157,7 +160,7 @@ fn dependents(world: &World, node: &Node, now: Time) -> Vec<NodeDependent> {
 
 /// Returns the services that miss tasks now, and of which a task on this node was the last one of its slot that started.
 fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(String, u64, u64)> {
-    let short = |id: &str| {
+    let short = |id: &ServiceId| {
         let is_replicated = |service: &&Service| matches!(service.mode, ServiceMode::Replicated(_));
         let is_short = |health: &&Health| health.running < health.desired && health.state != HealthState::Finished;
         world.services.get(id).filter(is_replicated).zip(world.health(id).filter(is_short))
@@ -171,7 +174,7 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
         }
     }
     for task in tasks {
-        let Some((service, health)) = short(task.service.as_str()) else { continue };
+        let Some((service, health)) = short(&task.service) else { continue };
         let has_run =
             |other: &Task| matches!(other.state, TaskState::Running | TaskState::Complete | TaskState::Shutdown);
         let is_successor = |other: &Task| other.slot == task.slot && other.created > task.created && has_run(other);
@@ -185,10 +188,11 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
 /// Returns the tasks that the newest drain of a node moved away.
 fn drained_tasks<'a>(world: &'a World, node: &Node) -> impl Iterator<Item = &'a TaskForecast> {
     let id = node.id.clone();
-    let is_drain = move |unit: &&Unit| unit.service_id == id && unit.node_action() == Some(NodeAction::Drain);
+    let is_drain =
+        move |unit: &&Step| unit.target() == Target::Node(&id) && unit.node_action() == Some(NodeAction::Drain);
     let mut records = world.history(&GroupKey::nodes()).newest_first().filter_map(|entry| entry.record.as_ref());
     let drain = records.find_map(|record| record.plan.units.iter().find(is_drain.clone()));
-    drain.into_iter().flat_map(|unit| &unit.tasks).filter(|task| task.has_to_move())
+    drain.into_iter().flat_map(Step::forecast).filter(|task| task.has_to_move())
 }
 
 fn reserved(world: &World, node: &Node) -> Vec<String> {
@@ -246,7 +250,7 @@ mod tests {
     }
 
     fn report(world: &World) -> NodeReport {
-        node_report(world, "a-id", sample::NOW, sample::NOW).unwrap()
+        node_report(world, &"a-id".into(), sample::NOW, sample::NOW).unwrap()
     }
 
     #[test]
@@ -294,7 +298,11 @@ mod tests {
                 "{tasks:?}"
             );
             let later = Time(sample::NOW.0 + 1);
-            assert_eq!(node_report(&world, "a-id", later, later).unwrap().remaining, None, "they were read before");
+            assert_eq!(
+                node_report(&world, &"a-id".into(), later, later).unwrap().remaining,
+                None,
+                "they were read before"
+            );
         }
     }
 

@@ -11,6 +11,7 @@ mod remedies;
 
 use std::cmp::Reverse;
 
+use crate::id::{NodeId, ServiceId};
 use crate::plan::plural;
 use crate::swarm::{
     HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState,
@@ -68,7 +69,7 @@ impl PendingReason {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSuitability {
     /// The node's id.
-    pub id: String,
+    pub id: NodeId,
     /// The host name, with the start of the id if several nodes share it.
     pub name: String,
     /// The conclusion.
@@ -125,17 +126,17 @@ struct PlacementInput<'a> {
 }
 
 /// Returns whether a service waits for a place to run, by its id: a task of it does, or it is global and no node may run it.
-pub fn waits_for_placement(world: &World, service: &str) -> bool {
+pub fn waits_for_placement(world: &World, service: &ServiceId) -> bool {
     waiting_tasks(world, service).next().is_some() || has_no_node(world, service)
 }
 
 /// Iterates over the tasks of a service that wait for their addresses or for a node.
-fn waiting_tasks<'a>(world: &'a World, service: &str) -> impl Iterator<Item = &'a Task> {
+fn waiting_tasks<'a>(world: &'a World, service: &ServiceId) -> impl Iterator<Item = &'a Task> {
     let waits = |task: &&Task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete;
     world.tasks(service).iter().filter(waits)
 }
 
-fn has_no_node(world: &World, id: &str) -> bool {
+fn has_no_node(world: &World, id: &ServiceId) -> bool {
     let Some((service, health)) = world.services.get(id).zip(world.health(id)) else { return false };
     let is_down = health.running == 0 && matches!(health.state, HealthState::Pending | HealthState::NodeDown);
     is_down && is_global(service) && !world.candidates(service).into_iter().any(Node::takes_tasks)

@@ -5,6 +5,7 @@ use std::mem::discriminant;
 
 use super::{JudgedNode, NodeVerdict, PlacementInput};
 use crate::history::{TargetSearch, node_conditions, way_back};
+use crate::id::{NodeId, ServiceId};
 use crate::image::short;
 use crate::registry::Facts;
 use crate::sanitize::clean;
@@ -36,7 +37,7 @@ pub enum RemedyAction {
     /// A pin to another image, as a plan.
     PinImage,
     /// A node that becomes active again; holds its id.
-    ActivateNode(String),
+    ActivateNode(NodeId),
     /// Anything else, for which pinnace has no plan.
     Other,
 }
@@ -331,21 +332,21 @@ impl<'a> RemedySearch<'a> {
     fn ports(&self) -> Option<PlacementRemedy> {
         let own = &self.service().id;
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
-        let users = |judged: &JudgedNode<'_>| -> Vec<(String, &str)> {
+        let users = |judged: &JudgedNode<'_>| -> Vec<(String, &ServiceId)> {
             let ports = self.service().needs.ports.iter();
             let users = ports.flat_map(|port| self.input.loads.publishers(judged.node, port).map(move |id| (port, id)));
             users.map(|(port, id)| (port.to_string(), id)).collect()
         };
-        if let Some(judged) = only().find(|judged| users(judged).iter().all(|(_, id)| id != own)) {
+        if let Some(judged) = only().find(|judged| users(judged).iter().all(|(_, id)| *id != own)) {
             let free = users(judged).into_iter().map(|(port, id)| {
-                let user = self.input.world.services.get(id).map_or(id, |user| &user.name);
+                let user = self.input.world.services.get(id).map_or(id.as_str(), |user| &user.name);
                 format!("free port {port} on {}: {user} uses it", judged.name)
             });
             return Some(other(free.collect::<Vec<_>>().join("; "), String::new()));
         }
         let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service()) == 0;
         let judged = only().find(is_leaving).or_else(|| only().next())?;
-        let (port, _) = users(judged).into_iter().find(|(_, id)| id == own)?;
+        let (port, _) = users(judged).into_iter().find(|(_, id)| *id == own)?;
         let text = if is_leaving(&judged) {
             format!("wait: its old task on {} is stopping, and has port {port} until it has ended", judged.name)
         } else if self.takes_new_nodes() {
@@ -467,7 +468,7 @@ fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> 
 /// Returns the argument by which a command names a node: its id if several nodes share the host name.
 fn node_argument(judged: &JudgedNode<'_>) -> String {
     let Node { id, hostname, .. } = judged.node;
-    let argument = if judged.name == *hostname { Cow::from(hostname) } else { Cow::from(id) };
+    let argument = if judged.name == *hostname { Cow::from(hostname) } else { Cow::from(id.as_str()) };
     quoted(&argument)
 }
 

@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use super::planner::Planner;
-use super::{ChangeRecord, TaskFate, Unit, UnitObject};
+use super::{ChangeRecord, Step};
 use crate::finding::{Code, Finding, Severity};
+use crate::id::ServiceId;
 use crate::journal::ChangeSlot;
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
@@ -26,14 +27,14 @@ impl Interference {
     /// Returns the interference of another group's change with the units of a plan; `None` if it has ended, or touches none
     /// of their tasks. Without its record, it may touch them all.
     pub fn of_change(
-        (group, units): (&GroupKey, &[Unit]),
+        (group, units): (&GroupKey, &[Step]),
         slot: &ChangeSlot,
         record: Option<&ChangeRecord>,
     ) -> Option<Self> {
         let is_shared = match record {
             Some(record) => !services(units).is_disjoint(&services(&record.plan.units)),
             None if group.kind == GroupKind::Nodes => {
-                units.iter().flat_map(|unit| &unit.tasks).any(|task| task.group.hash() == slot.group_hash)
+                units.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
             }
             None => !units.is_empty(),
         };
@@ -54,7 +55,7 @@ impl Interference {
     }
 
     /// Returns an interference for each host of a unit's tasks that runs none now: it was drained, is down or left the swarm.
-    pub fn of_nodes(unit: &Unit, nodes: &[Node]) -> Vec<Self> {
+    pub fn of_nodes(unit: &Step, nodes: &[Node]) -> Vec<Self> {
         let of_host = |host: &str| {
             let why = match nodes.iter().find(|node| node.hostname == host) {
                 None => "it left the swarm".to_owned(),
@@ -64,10 +65,10 @@ impl Interference {
             };
             Some(Self {
                 name: format!("{} no longer runs tasks", clean(host)),
-                rest: format!("of {}: {why}", clean(&unit.service)),
+                rest: format!("of {}: {why}", clean(&unit.name)),
             })
         };
-        unit.node.split(',').filter(|host| !host.is_empty()).filter_map(of_host).collect()
+        unit.hosts.split(',').filter(|host| !host.is_empty()).filter_map(of_host).collect()
     }
 
     /// Returns whether a text that the operator has seen names it.
@@ -90,16 +91,8 @@ pub fn may_touch(group: &GroupKey, slot: &ChangeSlot) -> bool {
 }
 
 /// Returns the ids of the services whose tasks some units replace, stop or start.
-fn services(units: &[Unit]) -> BTreeSet<&str> {
-    units.iter().filter(|unit| unit.action.is_active()).flat_map(services_of).collect()
-}
-
-fn services_of(unit: &Unit) -> Vec<&str> {
-    let stops = unit.tasks.iter().filter(|task| task.fate != TaskFate::Stays);
-    match unit.object {
-        UnitObject::Service => vec![unit.service_id.as_str()],
-        UnitObject::Node => stops.map(|task| task.service_id.as_str()).collect(),
-    }
+fn services(units: &[Step]) -> BTreeSet<&ServiceId> {
+    units.iter().filter(|unit| unit.action.is_active()).flat_map(Step::touched).collect()
 }
 
 impl Planner<'_> {
@@ -156,7 +149,7 @@ mod tests {
     }
 
     fn node(name: &str, action: NodeAction) -> Goal {
-        Goal::nodes(vec![format!("{name}-id")], action)
+        Goal::nodes(vec![format!("{name}-id").into()], action)
     }
 
     fn scale(service: &str, to: u64) -> Goal {
@@ -229,7 +222,7 @@ mod tests {
         world.apply(Observation::Slots(vec![slot]), sample::NOW);
         world.apply(Observation::Record { change: "0199".into(), record: Some(Box::new(record)) }, sample::NOW);
         let web = world.services["web-id"].clone();
-        let mut old = world.tasks("web-id")[0].clone();
+        let mut old = world.tasks(&"web-id".into())[0].clone();
         old.desired = TaskState::Shutdown;
         let mut next = sample::task("next", &web, "a", TaskState::Preparing, 1);
         next.desired = TaskState::Ready;

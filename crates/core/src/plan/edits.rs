@@ -1,12 +1,50 @@
-//! The difference between the current and the target values of a spec's editable fields.
+//! Edits of a spec, and the difference between the current and the target values of a spec's editable fields.
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::plan::SpecEdit;
-use crate::swarm::{EditableFields, IMAGE, PLATFORMS, SpecField};
+use crate::swarm::{
+    AVAILABILITY, EditableFields, IMAGE, NODE_ROLE, PLACEMENT, PLATFORMS, REPLICAS, SpecField, WHOLE_NODE,
+};
 
 /// The key of the platforms within their parent, `/TaskTemplate/Placement`.
 const PLATFORMS_KEY: &str = "Platforms";
+
+/// One edited field of a service's spec.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct SpecEdit {
+    /// A JSON pointer to the field, or to its highest parent that was absent before.
+    pub path: String,
+    /// The value before; `None` if the field was absent.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    pub before: Option<Value>,
+    /// The value after; `None` if the field is removed.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    pub after: Option<Value>,
+    /// Set if the field keeps its new value when the unit is rolled back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kept: bool,
+}
+
+/// Deserializes a present `null` as a value, so that it differs from an absent key.
+fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}
+
+impl SpecEdit {
+    /// Returns what the edit changes, in one word for people who do not know the spec by heart.
+    pub fn label(&self) -> &'static str {
+        match self.path.as_str() {
+            IMAGE => "image",
+            REPLICAS => "replicas",
+            AVAILABILITY | NODE_ROLE | WHOLE_NODE => "node",
+            path if path.starts_with(PLACEMENT) => "platforms",
+            path if path.ends_with("ForceUpdate") => "restarts",
+            path if path.starts_with("/UpdateConfig") => "policy",
+            _ => "field",
+        }
+    }
+}
 
 /// Returns the edits that turn `now` into `target`, in this order: image, platforms, force counter, update
 /// policy.

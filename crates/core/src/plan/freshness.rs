@@ -1,8 +1,9 @@
 //! The staleness of a plan: the first difference to the same plan made again.
 
+use super::steps::node::task_forecast::risks;
 use crate::finding::Severity;
 use crate::image::{digest_of, short};
-use crate::plan::{Plan, PlanKind, TaskFate, TaskForecast, Unit, UnitAction, identity};
+use crate::plan::{Plan, PlanKind, Step, TaskFate, TaskForecast, UnitAction, Values, identity};
 use crate::sanitize::clean;
 use crate::world::World;
 
@@ -20,12 +21,12 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     }
     for unit in &old.units {
         // A node can have two units, which differ in their edits.
-        let is_same = |other: &&Unit| other.service_id == unit.service_id;
-        let exact = new.units.iter().filter(is_same).find(|other| other.edits == unit.edits);
+        let is_same = |other: &&Step| other.target() == unit.target();
+        let exact = new.units.iter().filter(is_same).find(|other| other.edits() == unit.edits());
         let Some(now) = exact.or_else(|| new.units.iter().find(is_same)) else {
-            let there = world.services.contains_key(&unit.service_id) || world.nodes.contains_key(&unit.service_id);
+            let there = world.object(unit.target()).is_some();
             let what = if there { "needs no change any more" } else { "no longer exists" };
-            return Some(format!("{} {what}", clean(&unit.service)));
+            return Some(format!("{} {what}", clean(&unit.name)));
         };
         if let Some(what) = of_unit(unit, now, new) {
             return Some(what);
@@ -41,7 +42,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
 /// Returns the id that a saved edit of pins or redeploy has if its units are called updates; `None` if they all are. Such a
 /// file can call a unit a rollback because its image ran before, and does the same.
 fn id_as_update(plan: &Plan) -> Option<String> {
-    let is_misnamed = |unit: &Unit| unit.action == UnitAction::Rollback;
+    let is_misnamed = |unit: &Step| unit.action == UnitAction::Rollback;
     if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.units.iter().any(is_misnamed) {
         return None;
     }
@@ -52,43 +53,44 @@ fn id_as_update(plan: &Plan) -> Option<String> {
 
 /// Names a service that a drain would stop now and that the plan does not name. Its tasks may only move, which is no part of the
 /// plan's id: those of a service that is named come and go.
-fn also_stopped(unit: &Unit, now: &Unit) -> Option<String> {
-    let is_named = |task: &TaskForecast| unit.tasks.iter().any(|known| known.service_id == task.service_id);
+fn also_stopped(unit: &Step, now: &Step) -> Option<String> {
+    let is_named = |task: &TaskForecast| unit.forecast().iter().any(|known| known.service_id == task.service_id);
     let stops = |task: &&TaskForecast| task.fate != TaskFate::Stays && !task.was_failing;
-    let task = now.tasks.iter().filter(stops).find(|task| !is_named(task))?;
-    Some(format!("a drain of {} would also stop {} now", clean(&unit.service), clean(&task.service)))
+    let task = now.forecast().iter().filter(stops).find(|task| !is_named(task))?;
+    Some(format!("a drain of {} would also stop {} now", clean(&unit.name), clean(&task.service)))
 }
 
-fn of_unit(unit: &Unit, now: &Unit, new: &Plan) -> Option<String> {
-    let name = clean(&unit.service);
-    if now.from != unit.from {
+fn of_unit(unit: &Step, now: &Step, new: &Plan) -> Option<String> {
+    let name = clean(&unit.name);
+    let services = unit.service().zip(now.service());
+    if let Some((_, now)) = services.filter(|(then, now)| then.from != now.from) {
         return Some(format!("{name} runs {} now", clean(&short(&now.from.image))));
     }
     if now.action == UnitAction::Blocked && unit.action != UnitAction::Blocked {
         let mut errors = new.findings.iter().filter(|finding| finding.severity == Severity::Error);
-        let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&unit.service));
+        let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&unit.name));
         let cause = cause.map(|finding| format!(": {}", clean(&finding.message))).unwrap_or_default();
         return Some(format!("{name} is blocked now{cause}"));
     }
-    if now.to != unit.to {
+    if let Some((_, now)) = services.filter(|(then, now)| then.to != now.to) {
         let to = digest_of(&now.to.image).map_or_else(|| now.to.image.clone(), |d| format!("@{}", d.short()));
         return Some(format!("the target of {name} is {} now", clean(&to)));
     }
-    if let (Some((then, _)), Some((has, _))) = (unit.value_edit(), now.value_edit())
+    if let (Some(Values { from: then, .. }), Some(Values { from: has, .. })) = (unit.plain_values(), now.plain_values())
         && then != has
     {
         return Some(format!("{name} has {has} now, not {then}"));
     }
-    if now.rest != unit.rest || now.edits != unit.edits {
+    if now.spec() != unit.spec() {
         return Some(format!("another client edited {name}"));
     }
     if let Some(what) = also_stopped(unit, now) {
         return Some(what);
     }
-    if now.risks() != unit.risks() {
+    if risks(now.forecast()) != risks(unit.forecast()) {
         return Some(format!("a drain of {name} would do something else to its tasks now"));
     }
-    if now.credentials != unit.credentials {
+    if now.image().map(|image| image.credentials) != unit.image().map(|image| image.credentials) {
         return Some(format!("the credentials for {name} changed"));
     }
     let (before, now) = (unit.action, now.action);

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::SpecEdit;
+use super::NodeAction;
+use crate::id::{ChangeId, NodeId};
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
 use crate::sanitize::clean;
-use crate::swarm::{AVAILABILITY, GroupKey, NODE_ROLE, Node, Service, WHOLE_NODE, member_of};
+use crate::swarm::{GroupKey, Service, member_of};
 
 /// The operator's request, from which a plan is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,98 +65,15 @@ pub enum Goal {
         /// The group of all changes of nodes, [`GroupKey::nodes`].
         group: GroupKey,
         /// The ids of the nodes, in the order in which they are changed.
-        nodes: Vec<String>,
+        nodes: Vec<NodeId>,
         /// The action on each of them.
         action: NodeAction,
     },
 }
 
-/// An action on a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum NodeAction {
-    /// The node takes no tasks, and those on it move to other nodes.
-    Drain,
-    /// The node keeps its tasks and takes no new ones.
-    Pause,
-    /// The node takes tasks again.
-    Activate,
-    /// The node becomes a manager.
-    Promote,
-    /// The node becomes a worker.
-    Demote,
-    /// The swarm forgets the node, which is down. Nothing takes that back.
-    Remove,
-}
-
-impl NodeAction {
-    /// All actions, in the order in which they are offered.
-    pub const ALL: [Self; 6] = [Self::Drain, Self::Pause, Self::Activate, Self::Promote, Self::Demote, Self::Remove];
-
-    /// Returns the action's word, for verbs and for display.
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Drain => "drain",
-            Self::Pause => "pause",
-            Self::Activate => "activate",
-            Self::Promote => "promote",
-            Self::Demote => "demote",
-            Self::Remove => "remove",
-        }
-    }
-
-    /// Returns a sentence about the action, for lists to pick from.
-    pub fn help(self) -> &'static str {
-        match self {
-            Self::Drain => "Stops its tasks; other nodes start those they accept.",
-            Self::Pause => "Lets it take no new tasks; those that run there stay.",
-            Self::Activate => "Lets it take tasks again.",
-            Self::Promote => "Makes it a manager.",
-            Self::Demote => "Makes it a worker.",
-            Self::Remove => "Lets the swarm forget it, if it never comes back.",
-        }
-    }
-
-    /// Returns the edited field of a node's spec, and its value afterwards. A removal edits the whole node, of which nothing
-    /// remains.
-    pub(super) fn edit(self) -> (&'static str, &'static str) {
-        match self {
-            Self::Drain => (AVAILABILITY, "drain"),
-            Self::Pause => (AVAILABILITY, "pause"),
-            Self::Activate => (AVAILABILITY, "active"),
-            Self::Promote => (NODE_ROLE, "manager"),
-            Self::Demote => (NODE_ROLE, "worker"),
-            Self::Remove => (WHOLE_NODE, ""),
-        }
-    }
-
-    /// Returns the action that sets a field of a node's spec to this value.
-    pub(super) fn of_edit(path: &str, value: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|action| action.edit() == (path, value))
-    }
-
-    /// Returns the edit of a node's spec, with the value before it.
-    pub(super) fn spec_edit(self, before: &str) -> SpecEdit {
-        let (path, after) = self.edit();
-        let after = (self != Self::Remove).then(|| after.into());
-        SpecEdit { path: path.to_owned(), before: Some(before.into()), after, kept: false }
-    }
-
-    /// Returns whether a node is already as after the action. Whether it is a manager is what the managers report: its
-    /// spec runs ahead.
-    pub fn is_done(self, node: &Node) -> bool {
-        match self {
-            Self::Promote => node.reachability.is_some(),
-            Self::Demote => node.reachability.is_none(),
-            Self::Remove => false,
-            _ => node.availability.as_str() == self.edit().1,
-        }
-    }
-}
-
 impl Goal {
     /// Makes the goal of an action on nodes, by their ids.
-    pub fn nodes(nodes: Vec<String>, action: NodeAction) -> Self {
+    pub fn nodes(nodes: Vec<NodeId>, action: NodeAction) -> Self {
         Self::Nodes { group: GroupKey::nodes(), nodes, action }
     }
 
@@ -208,7 +126,7 @@ impl Scope {
 #[serde(rename_all = "kebab-case")]
 pub enum RollbackChoice {
     /// The state before the change with this id.
-    Change(String),
+    Change(ChangeId),
     /// An image of a service's history, or a tag of its repository, given as reference, tag or digest.
     Image(String),
 }

@@ -5,52 +5,40 @@
 
 mod concurrent_changes;
 mod consent;
-mod drain_forecast;
-mod drift;
 mod edits;
-mod forecast_lines;
 mod freshness;
 mod goal;
-mod manager_votes;
 mod model;
-mod node_notes;
-mod node_plan;
-mod node_removal;
-mod notes;
 mod options;
-mod other_causes;
 mod overrides;
 mod planner;
-mod redeploy;
-mod rollback;
 mod saved;
-mod scale;
-mod task_forecast;
-mod unit_checks;
-mod unit_order;
-mod unit_planning;
-mod untrusted_rollback;
-mod update_delay;
-mod value_edit;
+mod steps;
+mod stored;
+mod summary;
 
 pub use concurrent_changes::{Interference, may_touch};
-pub use consent::Consent;
-pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
-pub use edits::edits;
-pub use forecast_lines::ForecastLine;
+pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
-pub use goal::{DriftResolution, Goal, NodeAction, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
-pub(crate) use manager_votes::ManagerVotes;
-pub use model::{
-    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, TaskImpact, Unit, UnitAction,
-    UnitObject, UnknownKeys,
-};
+pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
+pub use model::{ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
 pub(crate) use model::{FIRST_FORMAT, NEWEST_FORMAT};
-pub use node_removal::{REJOIN, removal_obstacle};
 pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption, needs_stop_first};
 pub use overrides::GUESSES;
-pub use planner::{PlanDraft, identity, plan, plural};
+pub use planner::{PlanDraft, plan, plural};
 pub use saved::{SavedPlan, SavedPlanError};
-pub use scale::forbids_scaling;
-pub use task_forecast::{OtherInstances, TaskFate, TaskForecast, at_most};
-pub use value_edit::counted as counted_replicas;
+pub use steps::image::judge::assess as assess_image;
+pub use steps::image::{CredentialOrigin, ImageStep};
+pub(crate) use steps::node::drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
+pub use steps::node::judge::{NodeObservation, assess as assess_node};
+pub(crate) use steps::node::manager_votes::ManagerVotes;
+pub use steps::node::removal::{REJOIN, removal_obstacle};
+pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast, at_most};
+pub use steps::node::{NodeAction, NodeStep};
+pub use steps::scale::judge::assess as assess_scale;
+pub use steps::scale::planning::forbids_scaling;
+pub use steps::scale::{Replicas, ScaleStep, counted as counted_replicas};
+pub use steps::{
+    CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind, StepService,
+    Target, TaskImpact, TaskWords, UnitAction, UnknownKeys, Values,
+};

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::id::ServiceId;
 use crate::swarm::{EditableFields, Service, SpecField, TaskPair, shared_database};
 
 /// The operator's options for a plan. They are part of its input: other options give another plan.
@@ -16,7 +17,7 @@ pub struct PlanOptions {
     pub replacing: UpdateOrderOption,
     /// The ids of services in the order that the operator chose; the other services follow in the planner's
     /// order.
-    pub order: Vec<String>,
+    pub order: Vec<ServiceId>,
     /// The codes of the guessed errors that the operator allows. Left out if empty, as in the plans of earlier versions, whose
     /// checksum covers the options.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]

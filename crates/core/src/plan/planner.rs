@@ -2,18 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use sha2::{Digest as _, Sha256};
-
-use super::{ChangeRecord, Consent, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Unit, UnitAction};
-use crate::check;
+use super::{ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, UnitAction, identity};
+use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::check::{data_step, removed_secrets};
 use crate::finding::{Code, Finding, Severity, gathered};
+use crate::history::{evidence, failed_here};
+use crate::image::{ImageRef, same};
 use crate::journal::{RECORD_LIMIT, record_size};
-use crate::pins::{self, PinDoc, PinScope, effective};
+use crate::pins::{PinDoc, PinScope, effective};
+use crate::plan::ImageRecord;
 use crate::registry::{FactQuery, Facts};
 use crate::sanitize::clean;
-use crate::swarm::{GroupKey, GroupKind, Service, hex};
+use crate::swarm::{GroupKey, GroupKind, Service};
 use crate::time::Time;
 use crate::world::World;
+use crate::{check, pins};
 
 /// The length of a change's id in its record, a `UUIDv7` in text form.
 const CHANGE_ID: usize = 36;
@@ -27,33 +30,7 @@ pub struct PlanDraft {
     pub wants: BTreeSet<FactQuery>,
 }
 
-impl PlanDraft {
-    /// Returns the reason why the plan as a whole cannot be applied with this consent; `None` if it can.
-    pub fn obstacle(&self, consent: Consent) -> Option<String> {
-        if !self.wants.is_empty() {
-            return Some(format!("waiting for {} {}", self.wants.len(), plural(self.wants.len(), "lookup")));
-        }
-        let plan = &self.plan;
-        if plan.has_nothing_to_do() {
-            return Some("nothing to do".into());
-        }
-        if plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == UnitAction::Blocked) {
-            return Some("errors block every unit".into());
-        }
-        if plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty()) {
-            return Some("an error blocks the plan".into());
-        }
-        let unchecked = plan.unchecked().count();
-        if unchecked > 0 && !consent.unchecked {
-            let units = plural(unchecked, "unit");
-            let images = plural(unchecked, "image");
-            return Some(format!("accept the unverified {images} of {unchecked} {units} first"));
-        }
-        let warnings = plan.warnings();
-        (warnings > 0 && !consent.warnings)
-            .then(|| format!("acknowledge {warnings} {} first", plural(warnings, "warning")))
-    }
-}
+impl PlanDraft {}
 
 /// Returns the noun in the form for the count: `warning` for 1, otherwise `warnings`.
 pub fn plural(count: usize, noun: &str) -> String {
@@ -61,11 +38,6 @@ pub fn plural(count: usize, noun: &str) -> String {
 }
 
 impl Plan {
-    /// Returns the units that post an update, with their index in the plan.
-    pub fn active(&self) -> impl Iterator<Item = (usize, &Unit)> {
-        self.units.iter().enumerate().filter(|(_, unit)| unit.action.is_active())
-    }
-
     /// Returns whether the plan changes neither a service nor the pins.
     pub fn has_nothing_to_do(&self) -> bool {
         self.units.iter().all(|unit| unit.action == UnitAction::None) && !self.changes_pins()
@@ -75,16 +47,6 @@ impl Plan {
     pub fn changes_pins(&self) -> bool {
         let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
         !read(&self.pins_before).means_as(&read(&self.pins_after))
-    }
-
-    /// Returns whether the plan has a finding with this code about a service.
-    pub(crate) fn finds(&self, code: Code, service: &str) -> bool {
-        self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
-    }
-
-    /// Counts the findings of this severity.
-    pub fn count(&self, severity: Severity) -> usize {
-        self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 }
 
@@ -113,7 +75,7 @@ pub(super) struct Planner<'a> {
     /// The current time, for displayed ages only.
     pub(super) now: Time,
     pub(super) kind: PlanKind,
-    pub(super) units: Vec<Unit>,
+    pub(super) units: Vec<Step>,
     pub(super) findings: Vec<Finding>,
     pub(super) wants: BTreeSet<FactQuery>,
     pub(super) pins_before: Option<String>,
@@ -250,6 +212,13 @@ impl<'a> Planner<'a> {
         self.facts.is_gone(service.image())
     }
 
+    /// Returns how the present image of a service has fared in it.
+    pub(super) fn fared(&self, service: &Service) -> ImageRecord {
+        let past = evidence(self.world, self.group, service, service.image());
+        let failed = failed_here(self.world, self.group, service, service.image());
+        ImageRecord { ran: past.is_good() && !past.in_sibling, failed }
+    }
+
     fn finish(mut self, now: Time) -> PlanDraft {
         self.order();
         self.busy();
@@ -294,7 +263,8 @@ impl<'a> Planner<'a> {
             extra: serde_json::Map::new(),
         };
         plan.id = identity(&plan);
-        let mut record = ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID), plan, extra: serde_json::Map::new() };
+        let mut record =
+            ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
         let is_too_large = record_size(&record) > RECORD_LIMIT;
         let plan = &mut record.plan;
         if is_too_large {
@@ -322,7 +292,7 @@ impl<'a> Planner<'a> {
         self.findings.push(
             Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message)
                 .hint(hint)
-                .on(self.units.iter().map(|unit| unit.service.clone())),
+                .on(self.units.iter().map(|unit| unit.name.clone())),
         );
     }
 
@@ -333,9 +303,39 @@ impl<'a> Planner<'a> {
         let blocks_all = errors().any(|finding| finding.services.is_empty());
         let blocked: BTreeSet<&String> = errors().flat_map(|finding| &finding.services).collect();
         for unit in self.units.iter_mut().filter(|unit| unit.action.is_active()) {
-            if blocks_all || blocked.contains(&unit.service) {
+            if blocks_all || blocked.contains(&unit.name) {
                 unit.action = UnitAction::Blocked;
             }
+        }
+    }
+
+    /// Adds the findings and the queries of these checks for each unit of a service.
+    pub(super) fn check_units(&mut self) {
+        let (group, world, facts) = (self.group, self.world, self.facts);
+        let pins = Self::doc(self.pins_after.as_ref());
+        for unit in self.units.iter().filter(|unit| unit.action != UnitAction::None) {
+            let Some(service) = unit.service().and_then(|of| world.services.get(of.id)) else { continue };
+            let mut wants: Vec<_> = removed_secrets::queries(service).collect();
+            if let Some(missing) = removed_secrets::check(service, world, facts) {
+                // No plan is the way out of this paused rollout.
+                self.findings.retain(|other| !other.is(Code::RolloutActive) || other.services != missing.services);
+                self.findings.push(missing);
+            }
+            // The images of edited pins are checked with their document.
+            let open =
+                unit.image().filter(|image| self.kind != PlanKind::Pin && !same(&image.to.image, service.image()));
+            if let Some(target) = open.and_then(|image| ImageRef::parse(&image.to.image).ok()) {
+                let image = as_looked_up(target, facts);
+                let goes_back = self.kind == PlanKind::Rollback && unit.action == UnitAction::Rollback;
+                let by = if goes_back { ImageCheckReason::Back } else { ImageCheckReason::Pin(&pins) };
+                let case = ImageCheckInput { group, services: vec![service], world, facts, image: &image, by };
+                self.findings.extend(case.each(|service| data_step::check(&case, service)));
+                wants.extend(data_step::queries_beyond_tags(&case, service));
+                if !goes_back {
+                    wants.extend(check::versions::queries(&case, service));
+                }
+            }
+            self.wants.extend(wants.into_iter().filter(|want| !check::is_answered(want, facts)));
         }
     }
 }
@@ -355,29 +355,16 @@ fn says<'a>(
     (image, versions, floating)
 }
 
-/// Returns the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is
-/// done, and over nothing that only ages.
-pub fn identity(plan: &Plan) -> String {
-    let units: Vec<_> = plan
-        .units
-        .iter()
-        .map(|unit| {
-            let credentials = unit.credentials;
-            let (from, to, edits, rest) = (&unit.from, &unit.to, &unit.edits, &unit.rest);
-            match unit.risks() {
-                risks if risks.is_empty() => {
-                    serde_json::json!([unit.service_id, unit.action, from, to, edits, rest, credentials])
-                }
-                risks => serde_json::json!([unit.service_id, unit.action, from, to, edits, rest, credentials, risks]),
-            }
-        })
-        .collect();
-    let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, units]);
-    hex(&Sha256::digest(crate::journal::sorted_hash(&all).as_bytes()))[..12].to_owned()
+/// Returns a target in the form that its registry was asked about: a redeploy asks for the tag, and posts tag and digest.
+fn as_looked_up(target: ImageRef, facts: &Facts) -> ImageRef {
+    let named = facts.image(target.without_digest()).known().map(|fact| &fact.digest);
+    let is_by_tag = !facts.image(&target.text).answered() && named.is_some() && named == target.digest.as_ref();
+    ImageRef::parse(target.without_digest()).ok().filter(|_| is_by_tag).unwrap_or(target)
 }
 
 #[cfg(test)]
 mod tests {
+    use crate::admission::{Consent, plan_needs};
 
     use crate::history::{CandidateSource, TargetSearch, way_back};
     use crate::image::{Digest, Platform};
@@ -465,7 +452,7 @@ mod tests {
     }
 
     fn actions(plan: &Plan) -> Vec<(&str, UnitAction)> {
-        plan.units.iter().map(|unit| (unit.service.as_str(), unit.action)).collect()
+        plan.units.iter().map(|unit| (unit.name.as_str(), unit.action)).collect()
     }
 
     fn codes(plan: &Plan) -> Vec<&str> {
@@ -498,21 +485,22 @@ mod tests {
             written: None,
             seq,
             v: 1,
-            change: change.clone(),
+            change: change.clone().into(),
             group_hash: plan.group.hash(),
             labels,
         };
         world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
-        let record = ChangeRecord { v: 1, change: change.clone(), plan: plan.clone(), extra: serde_json::Map::new() };
-        world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
+        let record =
+            ChangeRecord { v: 1, change: change.clone().into(), plan: plan.clone(), extra: serde_json::Map::new() };
+        world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
         for (unit, state) in plan.units.iter().zip(units) {
-            if !matches!(state, UnitState::Done | UnitState::Failed) || unit.edits.is_empty() {
+            if !matches!(state, UnitState::Done | UnitState::Failed) || unit.edits().is_empty() {
                 continue;
             }
-            let mut service = world.services[&unit.service_id].clone();
+            let mut service = world.services[&unit.image().unwrap().service].clone();
             service.previous = Some(service.places.clone());
-            service.places.image.clone_from(&unit.to.image);
-            for edit in unit.edits.iter().filter(|edit| edit.path.ends_with("Platforms")) {
+            service.places.image.clone_from(&unit.image().unwrap().to.image);
+            for edit in unit.edits().iter().filter(|edit| edit.path.ends_with("Platforms")) {
                 service.places.platforms.value.clone_from(&edit.after);
             }
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
@@ -540,27 +528,35 @@ mod tests {
             draft.wants,
             [FactQuery::Image("r.io/pg:2".into()), FactQuery::Login("r.io".into()), FactQuery::Versions].into()
         );
-        assert!(draft.obstacle(Consent { warnings: true, unchecked: true }).is_some());
+        assert!(
+            !plan_needs(&draft, &Consent { warnings: true, unverified: true, partial: true, ..Consent::default() })
+                .is_empty()
+        );
         let draft = plan(&goal, &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
         assert!(draft.wants.is_empty());
         assert_eq!(actions(&draft.plan), [("pg-n1-a", UnitAction::Update), ("pg-n1-b", UnitAction::Update)]);
         let unit = &draft.plan.units[0];
-        assert_eq!(unit.to.image, format!("r.io/pg:2@{}", digest("2")));
+        assert_eq!(unit.image().unwrap().to.image, format!("r.io/pg:2@{}", digest("2")));
         assert_eq!(
-            (unit.from.digest.clone(), unit.to.digest.clone(), unit.node.as_str()),
+            (unit.image().unwrap().from.digest.clone(), unit.image().unwrap().to.digest.clone(), unit.hosts.as_str()),
             (None, Some(digest("2")), "a")
         );
         assert_eq!(
-            unit.edits.iter().map(|edit| edit.path.as_str()).collect::<Vec<_>>(),
+            unit.edits().iter().map(|edit| edit.path.as_str()).collect::<Vec<_>>(),
             ["/TaskTemplate/ContainerSpec/Image", "/TaskTemplate/Placement/Platforms"]
         );
-        assert_eq!(draft.obstacle(Consent::default()), None, "a good pin has no warning: {:?}", draft.plan.findings);
+        assert_eq!(
+            plan_needs(&draft, &Consent::default()).first(),
+            None,
+            "a good pin has no warning: {:?}",
+            draft.plan.findings
+        );
     }
 
     /// Returns the record that the plan would be stored as.
     fn record_of(plan: &Plan) -> ChangeRecord {
         let change = "01890f3e-7b6c-7cc2-98c4-dc0c0c07398f".to_owned();
-        ChangeRecord { v: 1, change, plan: plan.clone(), extra: serde_json::Map::new() }
+        ChangeRecord { v: 1, change: change.into(), plan: plan.clone(), extra: serde_json::Map::new() }
     }
 
     #[test]
@@ -573,9 +569,9 @@ mod tests {
         let room = RECORD_LIMIT - record_size(&record_of(&padded(0).plan));
         let (fits, over) = (padded(room), padded(room + 1));
         assert_eq!(record_size(&record_of(&fits.plan)), 1_023_999);
-        let consent = Consent { warnings: true, unchecked: true };
-        assert!(!codes(&fits.plan).contains(&"plan-too-large") && fits.obstacle(consent).is_none());
-        assert!(codes(&over.plan).contains(&"plan-too-large") && over.obstacle(consent).is_some());
+        let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
+        assert!(!codes(&fits.plan).contains(&"plan-too-large") && plan_needs(&fits, &consent).is_empty());
+        assert!(codes(&over.plan).contains(&"plan-too-large") && !plan_needs(&over, &consent).is_empty());
     }
 
     #[test]
@@ -641,12 +637,12 @@ mod tests {
         carry_out(&mut world, &forward, ChangeState::Done, "dd");
         let draft = plan(&back(Scope::Group), &world, &facts, sample::NOW);
         assert_eq!(actions(&draft.plan), [("pg-n1-a", UnitAction::Rollback), ("pg-n1-b", UnitAction::Rollback)]);
-        assert_eq!(draft.plan.units[0].to.image, OLD, "the bare tag, as it was");
+        assert_eq!(draft.plan.units[0].image().unwrap().to.image, OLD, "the bare tag, as it was");
         assert_eq!(draft.plan.pins_after, None, "the document before it");
         for (unit, before) in draft.plan.units.iter().zip(&forward.units) {
-            let reversed: Vec<_> = before.edits.iter().map(|edit| (&edit.path, &edit.after, &edit.before)).collect();
+            let reversed: Vec<_> = before.edits().iter().map(|edit| (&edit.path, &edit.after, &edit.before)).collect();
             assert_eq!(
-                unit.edits.iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
+                unit.edits().iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
                 reversed
             );
         }
@@ -741,7 +737,7 @@ mod tests {
         let second = plan(&pin("[node.n2]\nimage = \"r.io/pg:3\"\n"), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &second, ChangeState::Failed, "U");
         let draft = plan(&back(Scope::Member("n2".into())), &world, &facts, sample::NOW);
-        assert_eq!(draft.plan.units[0].to.image, OLD);
+        assert_eq!(draft.plan.units[0].image().unwrap().to.image, OLD);
     }
 
     #[test]
@@ -764,7 +760,7 @@ mod tests {
     }
 
     fn names(plan: &Plan) -> Vec<&str> {
-        plan.units.iter().map(|unit| unit.service.as_str()).collect()
+        plan.units.iter().map(|unit| unit.name.as_str()).collect()
     }
 
     fn labelled(world: &mut World, service: &str, role: &str) {
@@ -787,7 +783,7 @@ mod tests {
         let known = planned(&world, &facts, &goal, &plain);
         assert_eq!(names(&known), ["pg-n1-b", "pg-n1-a", "pg-n2-c"]);
         assert!(!codes(&known).contains(&"roles-unknown"));
-        let order = vec!["pg-n2-c-id".to_owned()];
+        let order = vec!["pg-n2-c-id".into()];
         let chosen = planned(&world, &facts, &goal, &PlanOptions { order, ..plain });
         assert_eq!(names(&chosen), ["pg-n2-c", "pg-n1-b", "pg-n1-a"]);
         assert_ne!(chosen.id, known.id, "another order is another plan");
@@ -819,7 +815,7 @@ mod tests {
             let manner = PlanOptions { sending, ..PlanOptions::default() };
             let goal = pin(&format!("[node.n2]\nimage = \"{image}\"\n"));
             let plan = planned(&world, facts, &goal, &manner);
-            (plan.units[0].credentials, plan.units[0].notes.join("; "), plan.id)
+            (plan.units[0].image().unwrap().credentials, plan.units[0].notes.join("; "), plan.id)
         };
         let (kept, told, kept_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Auto);
         assert_eq!(kept, CredentialOrigin::Stored);
@@ -849,7 +845,7 @@ mod tests {
         let goal = back(Scope::Service(service.name));
         let draft = self::plan(&goal, &world, &facts, sample::NOW);
         assert!(draft.wants.is_empty(), "not even whether there are any: {:?}", draft.wants);
-        assert_eq!(draft.plan.units[0].credentials, CredentialOrigin::Previous);
+        assert_eq!(draft.plan.units[0].image().unwrap().credentials, CredentialOrigin::Previous);
     }
 
     #[test]
@@ -863,7 +859,7 @@ mod tests {
         let manner = PlanOptions { replacing: UpdateOrderOption::StartFirst, ..PlanOptions::default() };
         let goal = pin("[service.pg-n2-c]\nimage = \"r.io/pg:2\"\n");
         let plan = planned(&world, &facts, &goal, &manner);
-        let edit = plan.units[0].edits.iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        let edit = plan.units[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
         assert!(plan.units[0].notes.iter().any(|note| note.contains("stays in its update policy")));
         // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
@@ -873,7 +869,7 @@ mod tests {
         service.policy.start_first = true;
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         let back = planned(&world, &facts, &back(Scope::Group), &PlanOptions::default());
-        let undone = back.units[0].edits.iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        let undone = back.units[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((undone.before.as_ref(), undone.after.as_ref()), (edit.after.as_ref(), None));
         // If two tasks would clash, start-first is not used, and a note says so.
         service.places = sample::places(OLD);
@@ -882,7 +878,7 @@ mod tests {
             let mut world = self::world();
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
             let plan = planned(&world, &facts, &goal, &manner);
-            assert!(plan.units[0].edits.iter().all(|edit| edit.path != "/UpdateConfig"));
+            assert!(plan.units[0].edits().iter().all(|edit| edit.path != "/UpdateConfig"));
             assert!(plan.units[0].notes.iter().any(|note| note.contains("stays stop-first")));
         }
     }
@@ -902,12 +898,15 @@ mod tests {
         let one = || Scope::Service("pg-n2-c".into());
         let same = planned(&world, &facts, &again(one(), RedeployImage::Same), &PlanOptions::default());
         let unit = &same.units[0];
-        assert_eq!((unit.action, &unit.to.image), (UnitAction::Update, &pinned), "the digest stays");
-        assert_eq!(unit.edits.len(), 1);
-        assert_eq!((unit.edits[0].path.as_str(), &unit.edits[0].after), ("/TaskTemplate/ForceUpdate", &Some(1.into())));
+        assert_eq!((unit.action, &unit.image().unwrap().to.image), (UnitAction::Update, &pinned), "the digest stays");
+        assert_eq!(unit.edits().len(), 1);
+        assert_eq!(
+            (unit.edits()[0].path.as_str(), &unit.edits()[0].after),
+            ("/TaskTemplate/ForceUpdate", &Some(1.into()))
+        );
         assert_eq!((unit.effect.restarts, same.changes_pins()), (1, false));
         let newest = planned(&world, &facts, &again(one(), RedeployImage::Tag), &PlanOptions::default());
-        assert_eq!(newest.units[0].to.digest, Some(digest("2")), "{:?}", newest.units[0].reasons);
+        assert_eq!(newest.units[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.units[0].reasons);
         assert_eq!(newest.units[0].action, UnitAction::Update);
         // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
         let bare = planned(
@@ -916,7 +915,7 @@ mod tests {
             &again(Scope::Service("pg-n1-a".into()), RedeployImage::Same),
             &PlanOptions::default(),
         );
-        assert_eq!(bare.units[0].to.digest, Some(digest("2")));
+        assert_eq!(bare.units[0].image().unwrap().to.digest, Some(digest("2")));
     }
 
     #[test]
@@ -951,8 +950,8 @@ mod tests {
         service.places.force.value = Some(1.into());
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         let back = planned(&world, &with, &back(Scope::Member("n2".into())), &PlanOptions::default());
-        assert_eq!(back.units[0].to.image, OLD, "not to what runs already: {:?}", back.units[0]);
-        let force = back.units[0].edits.iter().find(|edit| edit.path.ends_with("ForceUpdate")).unwrap();
+        assert_eq!(back.units[0].image().unwrap().to.image, OLD, "not to what runs already: {:?}", back.units[0]);
+        let force = back.units[0].edits().iter().find(|edit| edit.path.ends_with("ForceUpdate")).unwrap();
         assert_eq!(force.after, Some(0.into()), "to the letter");
     }
 
@@ -1027,11 +1026,14 @@ mod tests {
         let goal = Goal::Back { group: group(), scope: Scope::Group, to };
         let undo = plan(&goal, &world, &facts, sample::NOW).plan;
         let labels = |plan: &Plan| plan.units.iter().map(|unit| plan.action_label(unit)).collect::<Vec<_>>();
-        assert_eq!((undo.units[0].to.digest.clone(), labels(&undo)), (Some(digest("2")), vec!["undo rollback"; 2]));
+        assert_eq!(
+            (undo.units[0].image().unwrap().to.digest.clone(), labels(&undo)),
+            (Some(digest("2")), vec!["undo rollback"; 2])
+        );
         carry_out(&mut world, &undo, ChangeState::Done, "dd");
         assert_eq!(describe(&world), "undo rollback, to 2 · 2 services");
         let again = plan(&self::back(Scope::Group), &world, &facts, sample::NOW).plan;
-        assert_eq!((again.units[0].to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
+        assert_eq!((again.units[0].image().unwrap().to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::stored::Unit;
 use super::{Goal, PlanOptions, identity};
 use crate::journal::sorted_hash;
 use crate::plan::Plan;
@@ -85,8 +86,11 @@ impl SavedPlan {
             Some(v) if v > u64::from(NEWEST_FORMAT) => return Err(SavedPlanError::Newer(v)),
             _ => return Err(SavedPlanError::NoPlan("the format version is missing".into())),
         }
-        let saved: Self = serde_json::from_value(value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;
-        let whole = saved.checksum() == saved.sum && identity(&saved.plan) == saved.plan.id;
+        let saved = Self::deserialize(&value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;
+        // A step keeps only the keys of its kind, so the checksum would miss an edit of the others.
+        let stored = Vec::<Unit>::deserialize(&value["plan"]["units"]).ok();
+        let is_as_stored = stored == Some(saved.plan.units.iter().map(Unit::from).collect());
+        let whole = is_as_stored && saved.checksum() == saved.sum && identity(&saved.plan) == saved.plan.id;
         if whole { Ok(saved) } else { Err(SavedPlanError::Edited) }
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use crate::history::external_deploy_detection::{fresh, record};
 use crate::history::{EventSearch, HealthWatch, search_events};
+use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ExternalEvent, unknown_events};
 use crate::plan::ChangeRecord;
 use crate::registry::{Fact, FactQuery, Facts};
@@ -65,7 +66,7 @@ pub struct Recorder {
     has_news: bool,
     queries: BTreeSet<FactQuery>,
     /// The image that was last passed on, by the id of its service.
-    images: BTreeMap<String, String>,
+    images: BTreeMap<ServiceId, String>,
     /// The services that were in trouble at the last check.
     health: HealthWatch,
 }
@@ -141,7 +142,7 @@ impl Recorder {
             found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.places.image));
             if !found.is_empty() {
                 self.images.extend(found.iter().map(|deploy| (deploy.service_id.clone(), deploy.places.image.clone())));
-                records.push(record("", group, world, &found));
+                records.push(record(&ChangeId::default(), group, world, &found));
             }
         }
         records

@@ -2,6 +2,7 @@
 //!
 //! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
 
+use crate::id::{ChangeId, ServiceId};
 use crate::secret_reference::SecretKind;
 use crate::swarm::GroupKey;
 use crate::time::Time;
@@ -22,9 +23,9 @@ pub enum FactQuery {
     /// The vendor's version manifest.
     Versions,
     /// The task history of a service, by the service's id.
-    Tasks(String),
+    Tasks(ServiceId),
     /// The record of a change, by the change's id.
-    Record(String),
+    Record(ChangeId),
     /// The slots of the journal: the state of all changes.
     Journal,
     /// The external deploys that were recorded for a group.

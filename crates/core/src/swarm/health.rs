@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::task_slots::{TaskSlotKey, slot_key, tasks_by_slot};
+use crate::id::NodeId;
 use crate::swarm::{Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
 use crate::time::Time;
 
@@ -35,7 +36,7 @@ pub struct TaskError {
     /// The error text of the engine, or ours if a task ended without one and is not replaced.
     pub text: String,
     /// The id of the task's node; `None` if it had none.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The time at which the task entered its state.
     pub at: Option<Time>,
     /// The image reference in the task's spec.
@@ -66,7 +67,7 @@ pub struct Health {
     pub error: Option<TaskError>,
     /// The ids of the nodes that lost tasks of this service which do not run elsewhere yet: nodes that are down or
     /// drained.
-    pub left: Vec<String>,
+    pub left: Vec<NodeId>,
     /// The reason why a task is not running yet, in the scheduler's words or in ours.
     pub waits: Option<String>,
     /// The last image change; `None` if the engine keeps no previous spec, or one with the same image.
@@ -99,7 +100,7 @@ const STALLED: Duration = Duration::from_secs(30);
 pub(crate) fn assess(
     service: &Service,
     tasks: &[Task],
-    nodes: &BTreeMap<String, Node>,
+    nodes: &BTreeMap<NodeId, Node>,
     now: Time,
     stuck: Duration,
 ) -> Health {
@@ -151,7 +152,7 @@ struct HealthInput<'a> {
     tasks: &'a [Task],
     /// The tasks of each slot, newest first.
     slots: Vec<Vec<&'a Task>>,
-    nodes: &'a BTreeMap<String, Node>,
+    nodes: &'a BTreeMap<NodeId, Node>,
     now: Time,
     stuck: Duration,
 }
@@ -160,7 +161,7 @@ impl<'a> HealthInput<'a> {
     fn new(
         service: &'a Service,
         tasks: &'a [Task],
-        nodes: &'a BTreeMap<String, Node>,
+        nodes: &'a BTreeMap<NodeId, Node>,
         now: Time,
         stuck: Duration,
     ) -> Self {
@@ -653,7 +654,7 @@ mod tests {
         assert_eq!((calm.left.clone(), calm.error), (Vec::new(), None), "it was stopped for another reason");
         nodes[1].availability = Availability::Drain;
         let drained = of_tasks(&tasks, &nodes);
-        assert_eq!((drained.left, drained.error), (vec!["b-id".to_owned()], None));
+        assert_eq!((drained.left, drained.error), (vec!["b-id".into()], None));
         (nodes[1].availability, nodes[1].state) = (Availability::Active, NodeState::Down);
         assert_eq!(of_tasks(&tasks, &nodes).left, ["b-id"]);
     }
@@ -668,7 +669,7 @@ mod tests {
             ..sample::task("1", &service, "a", TaskState::Failed, 2)
         };
         let next = Task { desired: TaskState::Ready, ..sample::task("2", &service, "a", TaskState::Ready, 1) };
-        let nodes = BTreeMap::from([("a-id".to_owned(), sample::node("a"))]);
+        let nodes = BTreeMap::from([("a-id".into(), sample::node("a"))]);
         let given_up = assess(&service, std::slice::from_ref(&failed), &nodes, sample::NOW, STUCK);
         assert_eq!((given_up.state, given_up.running, given_up.desired), (HealthState::Failing, 0, 1), "no more tries");
         let now = assess(&service, &[failed, next], &nodes, sample::NOW, STUCK);
@@ -700,8 +701,7 @@ mod tests {
             (job(ServiceMode::GlobalJob, 0, 0, 1), vec![done], HealthState::Finished, (0, 0)),
             (job(ServiceMode::GlobalJob, 0, 0, 1), vec![failed], HealthState::Failing, (0, 0)),
         ] {
-            let now =
-                assess(&service, &tasks, &BTreeMap::from([("a".to_owned(), sample::node("a"))]), sample::NOW, STUCK);
+            let now = assess(&service, &tasks, &BTreeMap::from([("a".into(), sample::node("a"))]), sample::NOW, STUCK);
             assert_eq!((now.state, (now.running, now.desired)), (state, counts), "{service:?}");
             assert_eq!(now.fresh, now.running, "no task has another image: {service:?}");
         }
@@ -812,7 +812,7 @@ mod tests {
         let waits = Task { error: "no suitable node".into(), ..task(2, "up", TaskState::Pending, 1) };
         let waits = Task { node: None, ..waits };
         let (failed, rejected) = (TaskState::Failed, TaskState::Rejected);
-        let mut nodes = BTreeMap::from(["up", "down"].map(|name| (format!("{name}-id"), sample::node(name))));
+        let mut nodes = BTreeMap::from(["up", "down"].map(|name| (format!("{name}-id").into(), sample::node(name))));
         nodes.get_mut("down-id").unwrap().state = NodeState::Down;
         for (others, state, error) in [
             (

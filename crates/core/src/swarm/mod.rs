@@ -52,12 +52,13 @@ use serde::{Deserialize, Serialize};
 
 use super::image::Platform;
 use super::time::Time;
+use crate::id::{NodeId, ServiceId};
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
     /// The node's id.
-    pub id: String,
+    pub id: NodeId,
     /// The host name.
     pub hostname: String,
     /// The role: manager or worker.
@@ -108,7 +109,7 @@ impl Node {
 }
 
 /// Returns nodes by their ids.
-pub fn nodes_by_id(nodes: Vec<Node>) -> BTreeMap<String, Node> {
+pub fn nodes_by_id(nodes: Vec<Node>) -> BTreeMap<NodeId, Node> {
     nodes.into_iter().map(|node| (node.id.clone(), node)).collect()
 }
 
@@ -240,7 +241,7 @@ pub struct PlacementRules {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
     /// The service's id.
-    pub id: String,
+    pub id: ServiceId,
     /// The service's name, with the stack's prefix where it has one.
     pub name: String,
     /// The version index, which every update has to name; the engine also increments it on its own.

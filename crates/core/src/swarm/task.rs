@@ -6,6 +6,7 @@ use std::time::Duration;
 use arcstr::ArcStr;
 
 use super::{EditableFields, Resources, TaskState, TemplateParts, UntouchedHash};
+use crate::id::{NodeId, ServiceId};
 use crate::time::Time;
 
 /// The limit of the replacements of a task that ends or is stopped with its node.
@@ -23,11 +24,11 @@ pub struct Task {
     /// The task's id.
     pub id: String,
     /// The id of its service.
-    pub service: ArcStr,
+    pub service: ServiceId,
     /// The slot number among the service's replicas; `None` for global services.
     pub slot: Option<u64>,
     /// The id of its node; `None` until it is assigned to one.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The image reference in the task's spec.
     pub image: ArcStr,
     /// The editable fields in the task's spec, shared by the tasks of one template; `update` is `None`.

@@ -23,10 +23,11 @@ pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence,
 pub use several_clusters::{ClusterLine, ClusterOutput, SeveralClustersOutput};
 
 pub use crate::plan::{
-    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, TaskImpact, Unit, UnitAction,
+    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, TaskImpact, UnitAction,
     UnknownKeys,
 };
 
+use crate::id::ChangeId;
 use crate::image::Digest;
 use crate::time::Time;
 
@@ -164,14 +165,14 @@ pub struct HistoryCandidate {
     /// The source of this entry: `change`, `external`, `previous-spec`, `task`, `spec` or `registry`.
     pub source: String,
     /// The id of the change that is the source.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
 }
 
 /// A change in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryChange {
     /// The change's id, a `UUIDv7`.
-    pub id: String,
+    pub id: ChangeId,
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
     /// The change's number within its group.

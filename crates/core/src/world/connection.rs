@@ -2,6 +2,7 @@
 
 #[cfg(doc)]
 use super::World;
+use crate::id::NodeId;
 
 /// Facts about the connected engine and its swarm.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -9,7 +10,7 @@ pub struct EngineInfo {
     /// The swarm's id, as `/info` reports it.
     pub swarm: String,
     /// The node id of this engine.
-    pub node: String,
+    pub node: NodeId,
     /// The host name of this engine.
     pub host: String,
     /// The API version in use, which is the engine's own.

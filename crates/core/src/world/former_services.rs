@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::World;
+use crate::id::ServiceId;
 use crate::swarm::{REPLICAS, Service, ServiceMode, SpecDifference};
 use crate::time::Time;
 
@@ -46,7 +47,7 @@ pub(crate) enum Removal {
 pub(super) struct FormerServices {
     all: VecDeque<FormerService>,
     /// The last edits that were seen to happen, each with the version index that it led to, by the id of the service.
-    edits: BTreeMap<String, (u64, Time)>,
+    edits: BTreeMap<ServiceId, (u64, Time)>,
     /// The time of the last complete list of services.
     listed: Option<Time>,
 }

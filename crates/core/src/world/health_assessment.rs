@@ -5,6 +5,7 @@ use std::ops::{Bound, RangeInclusive};
 use std::time::Duration;
 
 use super::World;
+use crate::id::ServiceId;
 use crate::swarm::{GroupKey, Health, HealthState, STUCK, Task, assess};
 use crate::time::Time;
 
@@ -19,7 +20,7 @@ impl World {
     pub fn with_stuck_time(mut self, stuck: Duration) -> Self {
         self.health.stuck = Some(stuck);
         if let Some(now) = self.heard {
-            let all: Vec<String> = self.services.keys().cloned().collect();
+            let all: Vec<ServiceId> = self.services.keys().cloned().collect();
             self.judge_all(&all, now);
         }
         self
@@ -27,7 +28,7 @@ impl World {
 
     /// Assesses services that were read anew, and those whose health changes as time passes; returns the groups of the former, and
     /// of the latter where it did.
-    pub(super) fn judge_all(&mut self, touched: &[String], now: Time) -> BTreeSet<GroupKey> {
+    pub(super) fn judge_all(&mut self, touched: &[ServiceId], now: Time) -> BTreeSet<GroupKey> {
         for id in touched {
             self.judge(id, now);
         }
@@ -41,7 +42,7 @@ impl World {
     }
 
     /// Assesses a service anew; returns its group if the assessment differs from the last one.
-    fn judge(&mut self, id: &str, now: Time) -> Option<GroupKey> {
+    fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
         let tasks = self.tasks.get(id).map_or(&[][..], |known| &known.tasks);
         let mut health = assess(service, tasks, &self.nodes, now, self.health.stuck.unwrap_or(STUCK));
@@ -63,7 +64,7 @@ impl World {
 
     /// Returns whether a task history follows the one that was read before. The engine removes the oldest tasks first: if an
     /// ended one was known, nothing after it is missing.
-    pub(super) fn is_continued(&self, service: &str, tasks: &[Task]) -> bool {
+    pub(super) fn is_continued(&self, service: &ServiceId, tasks: &[Task]) -> bool {
         let known: HashSet<&str> = self.tasks(service).iter().map(|task| task.id.as_str()).collect();
         tasks.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()))
     }
@@ -71,9 +72,9 @@ impl World {
     /// Returns the services whose health changes as time passes, [`PER_SECOND`] at a time: with thousands, no key waits for all
     /// of them. A crash loop can end without an event, when its newest task has outlived those before it, a rollout can last too
     /// long, and an error or a restart is news for a while only.
-    fn due_for_time(&mut self, now: Time) -> Vec<String> {
+    fn due_for_time(&mut self, now: Time) -> Vec<ServiceId> {
         let Some((since, last)) = &self.assessed_for_time else {
-            self.assessed_for_time = Some((now, String::new()));
+            self.assessed_for_time = Some((now, ServiceId::default()));
             return Vec::new();
         };
         let elapsed = usize::try_from(now.since(*since).as_millis()).unwrap_or(usize::MAX);
@@ -89,8 +90,8 @@ impl World {
                 || health.restarted.is_some()
                 || health.crashes.is_some()
         };
-        let after = self.services.range::<String, _>((Bound::Excluded(last), Bound::Unbounded));
-        let ids: Vec<&String> = after.chain(&self.services).map(|(id, _)| id).take(share).collect();
+        let after = self.services.range::<ServiceId, _>((Bound::Excluded(last), Bound::Unbounded));
+        let ids: Vec<&ServiceId> = after.chain(&self.services).map(|(id, _)| id).take(share).collect();
         let due = ids.iter().filter(|id| self.health(id).is_some_and(is_timed)).map(|id| (*id).clone()).collect();
         let last = ids.last().map(|id| (*id).clone()).unwrap_or_default();
         self.assessed_for_time = Some((now, last));

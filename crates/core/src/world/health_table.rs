@@ -4,18 +4,19 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
+use crate::id::ServiceId;
 use crate::swarm::{GroupKey, Health, HealthState, Service, is_about_image};
 
 /// The health of each service, by its id.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HealthTable {
-    by_service: HashMap<String, Health>,
+    by_service: HashMap<ServiceId, Health>,
     /// The number of services in each state; a state without any may be left out.
     counts: BTreeMap<HealthState, usize>,
     /// The images that tasks cannot get, each with the number of services that have this error.
     failed_images: BTreeMap<String, u64>,
     /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
-    failing: BTreeSet<String>,
+    failing: BTreeSet<ServiceId>,
     /// The number of missing services of each group; one without any is left out.
     missing: BTreeMap<GroupKey, usize>,
     /// The time after which a wait needs attention; `None` for the default.
@@ -27,7 +28,7 @@ fn failed_image(health: &Health) -> Option<&str> {
 }
 
 impl HealthTable {
-    pub fn insert(&mut self, id: String, health: Health) {
+    pub fn insert(&mut self, id: ServiceId, health: Health) {
         self.remove(&id);
         *self.counts.entry(health.state).or_default() += 1;
         if let Some(image) = failed_image(&health) {
@@ -39,7 +40,7 @@ impl HealthTable {
         self.by_service.insert(id, health);
     }
 
-    pub fn remove(&mut self, id: &str) {
+    pub fn remove(&mut self, id: &ServiceId) {
         let Some(old) = self.by_service.remove(id) else { return };
         if let Some(count) = self.counts.get_mut(&old.state) {
             *count -= 1;
@@ -62,7 +63,7 @@ impl HealthTable {
         self.counts.remove(&HealthState::Missing);
     }
 
-    pub fn get(&self, id: &str) -> Option<&Health> {
+    pub fn get(&self, id: &ServiceId) -> Option<&Health> {
         self.by_service.get(id)
     }
 }

@@ -4,17 +4,18 @@ use std::collections::BTreeSet;
 
 use super::World;
 use crate::journal::ChangeEntry;
-use crate::plan::Unit;
+use crate::plan::Step;
 use crate::swarm::GroupKey;
 
 impl World {
     /// Returns the units of the newest change with a known record whose services no longer exist; empty for a group without
     /// services.
-    pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Unit)> {
+    pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
         let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
         let Some((entry, record)) = newest else { return Vec::new() };
         let names: BTreeSet<&str> = self.members(group).map(|service| service.name.as_str()).collect();
-        let gone = record.plan.units.iter().filter(|unit| !names.is_empty() && !names.contains(unit.service.as_str()));
+        let of_services = record.plan.units.iter().filter(|unit| unit.service().is_some());
+        let gone = of_services.filter(|unit| !names.is_empty() && !names.contains(unit.name.as_str()));
         gone.map(|unit| (entry, unit)).collect()
     }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::World;
+use crate::id::NodeId;
 use crate::swarm::{Node, Role};
 use crate::time::Time;
 
@@ -13,7 +14,7 @@ const KEPT: Duration = Duration::from_secs(120);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodeEdit {
     /// The node's id.
-    pub(crate) node: String,
+    pub(crate) node: NodeId,
     /// Its host name.
     pub(crate) name: String,
     /// What was done: `promoted`, `demoted` or `labelled`.

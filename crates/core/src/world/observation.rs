@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{ApiList, CallHealth, ConnectionState, EngineInfo, JournalReadError, World};
+use crate::id::{ChangeId, NodeId, ServiceId};
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
 use crate::plan::ChangeRecord;
 use crate::swarm::GroupKey;
@@ -35,29 +36,29 @@ pub enum Observation {
     /// The complete list of services.
     Services(Vec<Service>),
     /// The ids of all services, after a list of them in parts.
-    ServiceIds(BTreeSet<String>),
+    ServiceIds(BTreeSet<ServiceId>),
     /// The current state of some services.
     SomeServices(Vec<Service>),
     /// Ids of services that were removed.
-    GoneServices(Vec<String>),
+    GoneServices(Vec<ServiceId>),
     /// The tasks with desired state `running`, of some or of all services.
     Running {
         /// The ids of the services; `None` for all.
-        of: Option<Vec<String>>,
+        of: Option<Vec<ServiceId>>,
         /// The tasks of these services; a service without tasks in the list has none running.
         tasks: Vec<Task>,
     },
     /// The whole task history that the swarm keeps of a service.
     Tasks {
         /// The service's id.
-        service: String,
+        service: ServiceId,
         /// All tasks, running and ended.
         tasks: Vec<Task>,
     },
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {
         /// The node's id.
-        node: String,
+        node: NodeId,
         /// Its tasks, running and ended.
         tasks: Vec<Task>,
     },
@@ -76,14 +77,14 @@ pub enum Observation {
     /// The result of a lookup of a change's record.
     Record {
         /// The change's id.
-        change: String,
+        change: ChangeId,
         /// The record; `None` if it does not exist.
         record: Option<Box<ChangeRecord>>,
     },
     /// A change's record that exists and cannot be read.
     UnreadableRecord {
         /// The change's id.
-        change: String,
+        change: ChangeId,
         /// The record's config, and why it cannot be read.
         record: UnreadableRecord,
     },
@@ -94,7 +95,7 @@ pub enum Observation {
         /// The observations, in any order.
         sightings: Vec<ExternalDeploy>,
         /// The images that this machine's own log knows, each with the id of its service.
-        known_here: BTreeSet<(String, String)>,
+        known_here: BTreeSet<(ServiceId, String)>,
     },
 }
 

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use super::World;
 use crate::finding::Code;
+use crate::id::ServiceId;
 use crate::image::same;
 use crate::journal::UnitState;
+use crate::plan::PlacedImageStep;
 use crate::swarm::{
     GroupKey, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, SpecDifference, Task, TaskState, TemplateParts,
 };
@@ -140,7 +142,7 @@ impl World {
 
     /// Returns the failed tasks, among all of a service, that count against their images: a node had the image, and the
     /// failure did not come with another edit.
-    pub(crate) fn image_failures<'a>(&self, service: &str, tasks: &'a [Task], now: Time) -> Vec<&'a Task> {
+    pub(crate) fn image_failures<'a>(&self, service: &ServiceId, tasks: &'a [Task], now: Time) -> Vec<&'a Task> {
         let failed = |task: &&Task| task.failed() && !task.lacked_its_image() && !task.lacked_a_secret();
         self.without_other_edits(service, tasks, now, failed)
     }
@@ -148,7 +150,7 @@ impl World {
     /// Returns the chosen tasks of a service, except those whose template is one of several and never ran well.
     pub(crate) fn without_other_edits<'a>(
         &self,
-        service: &str,
+        service: &ServiceId,
         tasks: &'a [Task],
         now: Time,
         is_chosen: impl Fn(&&Task) -> bool,
@@ -172,10 +174,10 @@ impl World {
     fn has_warned_of_edit(&self, service: &Service) -> bool {
         let last = self.history(&GroupKey::of(service)).newest_first().find_map(|entry| {
             let plan = &entry.record.as_ref()?.plan;
-            let (at, unit) = plan.active().find(|(_, unit)| unit.service_id == service.id && unit.edits_image())?;
-            let is_unchanged =
-                unit.rest == service.rest && [&unit.from, &unit.to].iter().any(|end| same(&end.image, service.image()));
-            Some(is_unchanged && entry.unit_state(at) != UnitState::Done && plan.finds(Code::OtherEdit, &unit.service))
+            let PlacedImageStep { at, step, image } = plan.image_update(&service.id)?;
+            let is_unchanged = image.rest == service.rest
+                && [&image.from, &image.to].iter().any(|end| same(&end.image, service.image()));
+            Some(is_unchanged && entry.unit_state(at) != UnitState::Done && plan.finds(Code::OtherEdit, &step.name))
         });
         last == Some(true)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::World;
+use crate::id::NodeId;
 use crate::image::Platform;
 use crate::swarm::{GroupKey, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates};
 use crate::time::Time;
@@ -19,7 +20,7 @@ impl World {
     }
 
     /// Replaces the tasks of the node that was read last; they change the state of no group.
-    pub(super) fn take_node_tasks(&mut self, node: String, mut tasks: Vec<Task>, now: Time) -> BTreeSet<GroupKey> {
+    pub(super) fn take_node_tasks(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) -> BTreeSet<GroupKey> {
         self.correct_times(&mut tasks);
         self.on_node = Some((node, tasks, now));
         BTreeSet::new()
@@ -31,7 +32,7 @@ impl World {
     }
 
     /// Returns all tasks that the swarm keeps of a node, if they were read at this time or later.
-    pub fn tasks_on_node(&self, node: &str, from: Time) -> Option<&[Task]> {
+    pub fn tasks_on_node(&self, node: &NodeId, from: Time) -> Option<&[Task]> {
         let (_, tasks, _) = self.on_node.as_ref().filter(|(id, _, at)| id == node && *at >= from)?;
         Some(tasks)
     }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
+use crate::id::ServiceId;
 use crate::swarm::{CrashCount, Service, Task, has_crashed, tasks_by_slot};
 use crate::time::Time;
 
@@ -14,7 +15,7 @@ const KEPT: i64 = 10;
 
 /// The crashes seen of each service, by its id.
 #[derive(Clone, Debug, Default)]
-pub(super) struct SeenCrashes(BTreeMap<String, ServiceCrashes>);
+pub(super) struct SeenCrashes(BTreeMap<ServiceId, ServiceCrashes>);
 
 /// The crashes of one service, whatever image its tasks had: an update or a rollback takes none of them back.
 #[derive(Clone, Debug, Default)]
@@ -64,7 +65,7 @@ impl SeenCrashes {
     }
 
     /// Returns the crashes of a service in the last hour; `None` if none was seen.
-    pub(super) fn last_hour(&self, service: &str, now: Time) -> Option<CrashCount> {
+    pub(super) fn last_hour(&self, service: &ServiceId, now: Time) -> Option<CrashCount> {
         let seen = self.0.get(service)?;
         let since = now.0 - HOUR;
         let count = seen.by_minute.range(since / MINUTE..).map(|(_, count)| count).sum();
@@ -72,7 +73,7 @@ impl SeenCrashes {
     }
 
     /// Removes a service.
-    pub(super) fn forget(&mut self, service: &str) {
+    pub(super) fn forget(&mut self, service: &ServiceId) {
         self.0.remove(service);
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use super::World;
+use crate::id::ServiceId;
 use crate::swarm::{Task, TaskState};
 use crate::time::Time;
 
@@ -36,7 +37,7 @@ impl ServiceTasks {
 
 impl World {
     /// Applies the whole task history of a service; returns the service's id if it has to be assessed again.
-    pub(super) fn apply_history(&mut self, service: String, mut tasks: Vec<Task>, now: Time) -> Option<String> {
+    pub(super) fn apply_history(&mut self, service: ServiceId, mut tasks: Vec<Task>, now: Time) -> Option<ServiceId> {
         if self.tasks.get(&service).is_some_and(|known| known.is_repeated_by(&tasks, now)) {
             return None;
         }
@@ -57,12 +58,12 @@ impl World {
     }
 
     /// Applies the running tasks of these services, or of all; returns the ids of those whose tasks changed.
-    pub(super) fn apply_running(&mut self, of: Option<&[String]>, tasks: Vec<Task>) -> Vec<String> {
-        let mut by_service: BTreeMap<String, Vec<Task>> = BTreeMap::new();
+    pub(super) fn apply_running(&mut self, of: Option<&[ServiceId]>, tasks: Vec<Task>) -> Vec<ServiceId> {
+        let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
         for task in tasks {
-            by_service.entry(task.service.to_string()).or_default().push(task);
+            by_service.entry(task.service.clone()).or_default().push(task);
         }
-        let of: Vec<String> = of.map_or_else(|| self.services.keys().cloned().collect(), <[String]>::to_vec);
+        let of: Vec<ServiceId> = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
         let mut touched = Vec::new();
         for id in of {
             let fresh = by_service.remove(&id).unwrap_or_default();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::World;
 use super::{ApiList, Removal};
+use crate::id::ServiceId;
 use crate::swarm::{GroupKey, Service, member_of};
 use crate::time::Time;
 
@@ -14,7 +15,7 @@ impl World {
         services: Vec<Service>,
         left: &mut BTreeSet<GroupKey>,
         now: Time,
-    ) -> Vec<String> {
+    ) -> Vec<ServiceId> {
         let ids = services.iter().map(|service| service.id.clone()).collect();
         let touched = self.put_all(services, left, now);
         self.keep_only(&ids, left, now);
@@ -22,7 +23,7 @@ impl World {
     }
 
     /// Drops the services that a list of all does not have, and adds their groups.
-    pub(super) fn keep_only(&mut self, ids: &BTreeSet<String>, left: &mut BTreeSet<GroupKey>, now: Time) {
+    pub(super) fn keep_only(&mut self, ids: &BTreeSet<ServiceId>, left: &mut BTreeSet<GroupKey>, now: Time) {
         self.services_read = true;
         let is_same = self.services.keys().eq(ids);
         let lost = self.services.iter().filter(|(id, _)| !is_same && !ids.contains(*id));
@@ -38,12 +39,17 @@ impl World {
     }
 
     /// Adds or replaces services. Returns those that changed, and adds the groups that they left.
-    pub(super) fn put_all(&mut self, services: Vec<Service>, left: &mut BTreeSet<GroupKey>, now: Time) -> Vec<String> {
+    pub(super) fn put_all(
+        &mut self,
+        services: Vec<Service>,
+        left: &mut BTreeSet<GroupKey>,
+        now: Time,
+    ) -> Vec<ServiceId> {
         services.into_iter().filter_map(|service| self.put(service, left, now)).collect()
     }
 
     /// Adds or replaces a service; returns its id if it changed.
-    fn put(&mut self, service: Service, left: &mut BTreeSet<GroupKey>, now: Time) -> Option<String> {
+    fn put(&mut self, service: Service, left: &mut BTreeSet<GroupKey>, now: Time) -> Option<ServiceId> {
         let id = service.id.clone();
         let Some(old) = self.services.get_mut(&id) else {
             self.groups_are_old = true;
@@ -75,7 +81,7 @@ impl World {
     }
 
     /// Drops services that were removed, and returns their groups.
-    pub(super) fn drop_removed(&mut self, ids: &[String], now: Time) -> BTreeSet<GroupKey> {
+    pub(super) fn drop_removed(&mut self, ids: &[ServiceId], now: Time) -> BTreeSet<GroupKey> {
         let groups = ids.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of).collect();
         for id in ids {
             self.drop_service(id, Some(Removal::Seen), now);
@@ -85,7 +91,7 @@ impl World {
     }
 
     /// Forgets a service; `removal` is set if it is known to be removed.
-    fn drop_service(&mut self, id: &str, removal: Option<Removal>, now: Time) {
+    fn drop_service(&mut self, id: &ServiceId, removal: Option<Removal>, now: Time) {
         self.groups_are_old = true;
         if let Some(former) = self.services.remove(id) {
             self.former.note_end(former, removal, now);

@@ -1,8 +1,10 @@
 //! What was seen of tasks: the engine keeps only five a slot.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::id::{NodeId, ServiceId};
 use crate::image::{digest_of, same};
 use crate::swarm::{LONG_RUN, SETTLED, Task, TaskState};
 use crate::time::Time;
@@ -11,24 +13,28 @@ use crate::time::Time;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TaskMemory {
     /// The longest run of a task that was seen running, and when that was seen last.
-    runs: BTreeMap<String, BTreeMap<String, (Duration, Time)>>,
+    runs: BTreeMap<ServiceId, BTreeMap<String, (Duration, Time)>>,
     /// The time of the newest failure.
-    failures: BTreeMap<String, BTreeMap<String, Time>>,
+    failures: BTreeMap<ServiceId, BTreeMap<String, Time>>,
     /// When the spec of a service was last known to have an image that it has no more.
-    replaced: BTreeMap<String, BTreeMap<String, Time>>,
+    replaced: BTreeMap<ServiceId, BTreeMap<String, Time>>,
     /// By digest and node id: when a container of the image was seen last.
-    nodes: BTreeMap<String, BTreeMap<String, Time>>,
+    nodes: BTreeMap<String, BTreeMap<NodeId, Time>>,
     /// By node id: when the newest task that came there was created.
-    newest: BTreeMap<String, Time>,
+    newest: BTreeMap<NodeId, Time>,
     /// By service id: the newest task that was seen starting, and since when it was.
-    starting: BTreeMap<String, (String, Time)>,
+    starting: BTreeMap<ServiceId, (String, Time)>,
     /// By service id: how long the newest of these tasks that runs now took to start.
-    starts: BTreeMap<String, Duration>,
+    starts: BTreeMap<ServiceId, Duration>,
 }
 
 /// Changes the value of a key, which begins with its default. Thousands of tasks have keys that are known already: those are
 /// not copied.
-fn update<V: Default>(map: &mut BTreeMap<String, V>, key: &str, change: impl FnOnce(&mut V)) {
+fn update<K: Ord + Borrow<Q>, Q: Ord + ToOwned<Owned = K> + ?Sized, V: Default>(
+    map: &mut BTreeMap<K, V>,
+    key: &Q,
+    change: impl FnOnce(&mut V),
+) {
     match map.get_mut(key) {
         Some(value) => change(value),
         None => change(map.entry(key.to_owned()).or_default()),
@@ -50,7 +56,7 @@ impl TaskMemory {
     pub(super) fn remember_failures(&mut self, tasks: &[&Task]) {
         for (task, at) in tasks.iter().filter_map(|task| Some((task, task.since?))) {
             update(&mut self.failures, &task.service, |images| {
-                update(images, &task.image, |newest: &mut Time| *newest = (*newest).max(at));
+                update(images, task.image.as_str(), |newest: &mut Time| *newest = (*newest).max(at));
             });
         }
     }
@@ -66,7 +72,7 @@ impl TaskMemory {
         {
             let took = since.since(*began);
             self.starting.remove(task.service.as_str());
-            self.starts.insert(task.service.to_string(), took);
+            self.starts.insert(task.service.clone(), took);
         }
     }
 
@@ -91,7 +97,7 @@ impl TaskMemory {
         let since = task.since.filter(|_| task.state == TaskState::Running);
         let Some(length) = since.map(|since| now.since(since)).filter(|length| *length >= SETTLED) else { return };
         update(&mut self.runs, &task.service, |images| {
-            update(images, &task.image, |(longest, last): &mut (Duration, Time)| {
+            update(images, task.image.as_str(), |(longest, last): &mut (Duration, Time)| {
                 // A short run after a long one must not make the long one look recent.
                 if length >= *longest || *longest < LONG_RUN {
                     (*longest, *last) = ((*longest).max(length), (*last).max(now));
@@ -101,12 +107,12 @@ impl TaskMemory {
     }
 
     /// Takes in that the spec of a service had an image until then, and has another one now.
-    pub(super) fn remember_replaced(&mut self, service: &str, image: &str, until: Time) {
+    pub(super) fn remember_replaced(&mut self, service: &ServiceId, image: &str, until: Time) {
         self.replaced.entry(service.to_owned()).or_default().insert(image.to_owned(), until);
     }
 
     /// Forgets a service that no longer exists; what its nodes had stays.
-    pub(super) fn forget(&mut self, service: &str) {
+    pub(super) fn forget(&mut self, service: &ServiceId) {
         self.runs.remove(service);
         self.failures.remove(service);
         self.replaced.remove(service);
@@ -115,36 +121,36 @@ impl TaskMemory {
     }
 
     /// Returns how long a task of a service, by its id, took to start the last time that this was seen.
-    pub(crate) fn last_start(&self, service: &str) -> Option<Duration> {
+    pub(crate) fn last_start(&self, service: &ServiceId) -> Option<Duration> {
         self.starts.get(service).copied()
     }
 
     /// Returns when the spec of a service, by its id, was last known to have an image that was seen being replaced.
-    pub(crate) fn last_in_spec(&self, service: &str, image: &str) -> Option<Time> {
+    pub(crate) fn last_in_spec(&self, service: &ServiceId, image: &str) -> Option<Time> {
         let images = self.replaced.get(service)?.iter().filter(|(text, _)| same(text, image));
         images.map(|(_, at)| *at).max()
     }
 
     /// Returns the longest run of a task with this image that was seen in a service, by the service's id, and when it
     /// was seen last; `None` if no task was seen running for the settle time.
-    pub(crate) fn longest_run(&self, service: &str, image: &str) -> Option<(Duration, Time)> {
+    pub(crate) fn longest_run(&self, service: &ServiceId, image: &str) -> Option<(Duration, Time)> {
         let images = self.runs.get(service)?.iter().filter(|(text, _)| same(text, image));
         images.map(|(_, run)| *run).reduce(|one, other| (one.0.max(other.0), one.1.max(other.1)))
     }
 
     /// Returns when a task with this image was last seen failing in a service, by the service's id.
-    pub(crate) fn last_failure(&self, service: &str, image: &str) -> Option<Time> {
+    pub(crate) fn last_failure(&self, service: &ServiceId, image: &str) -> Option<Time> {
         let images = self.failures.get(service)?.iter().filter(|(text, _)| same(text, image));
         images.map(|(_, at)| *at).max()
     }
 
     /// Returns when the newest task that was seen on a node was created, by the node's id.
-    pub(crate) fn newest_task(&self, node: &str) -> Option<Time> {
+    pub(crate) fn newest_task(&self, node: &NodeId) -> Option<Time> {
         self.newest.get(node).copied()
     }
 
     /// Returns the ids of the nodes on which a container of an image with this digest was seen, with the last time.
-    pub(super) fn nodes_with_image(&self, digest: &str) -> impl Iterator<Item = (&String, Time)> {
+    pub(super) fn nodes_with_image(&self, digest: &str) -> impl Iterator<Item = (&NodeId, Time)> {
         self.nodes.get(digest).into_iter().flatten().map(|(node, at)| (node, *at))
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
 use super::World;
+use crate::id::ServiceId;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
 
@@ -14,7 +15,7 @@ impl World {
     /// Corrects the times since when tasks are in their state: the first one seen counts, and none is later than it can be.
     pub(super) fn correct_times(&self, tasks: &mut [Task]) {
         // Thousands of tasks are listed at once: each is looked up, not searched for.
-        let services: BTreeSet<&str> = tasks.iter().map(|task| task.service.as_str()).collect();
+        let services: BTreeSet<&ServiceId> = tasks.iter().map(|task| &task.service).collect();
         let mut known: HashMap<&str, &Task> = HashMap::with_capacity(tasks.len());
         known.extend(services.into_iter().flat_map(|service| self.tasks(service)).map(|task| (task.id.as_str(), task)));
         let successors = LazyCell::new(|| successor_times(tasks));

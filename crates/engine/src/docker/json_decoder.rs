@@ -114,7 +114,7 @@ pub(super) fn node(raw: &RawValue) -> Option<Node> {
         offer: placement_inputs::offer(&value),
         written: time(&value, "/UpdatedAt"),
         rest: spec_fields::node_rest_hash(value.get("Spec").unwrap_or(&Value::Null)),
-        id: Some(id).filter(|id| !id.is_empty())?,
+        id: Some(id).filter(|id| !id.is_empty())?.into(),
     })
 }
 
@@ -157,7 +157,7 @@ impl ServiceJson<'_> {
         let edited = previous.as_mut().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
         let previous_template = edited.and_then(|spec| spec.get_mut("TaskTemplate")).map(spec_fields::template_hash);
         Some(Service {
-            id: self.id.clone(),
+            id: self.id.as_str().into(),
             name: Some(text(&spec, "/Name")).filter(|name| !name.is_empty())?,
             index: number(&self.version, "/Index").unwrap_or(0),
             created: moment(&self.created),

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::http_client::{LongRequest, LongTurn};
+use pinnace_core::id::NodeId;
 use pinnace_core::logs::LogOrigin;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
@@ -63,7 +64,7 @@ pub struct LogPiece {
     /// The task's id, where the engine states it.
     pub task: Option<String>,
     /// The node's id, where the engine states it.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The text as received, without the line break. It may end inside a character or an escape sequence.
     pub text: Bytes,
     /// Set if the line goes on in another piece.
@@ -265,7 +266,7 @@ fn read(source: LogOrigin, received: &Bytes) -> LogPiece {
         source,
         at,
         task: detail(TASK),
-        node: detail("com.docker.swarm.node.id="),
+        node: detail("com.docker.swarm.node.id=").map(NodeId::from),
         text: received.slice_ref(text.unwrap_or(rest)),
         // A short piece without a line break is the last output of a container.
         is_partial: text.is_none() && rest.len() >= PIECE,

@@ -43,7 +43,6 @@ pub(crate) use events::{Event, EventStream};
 pub(crate) use logs::{LogPiece, LogStream};
 pub use logs::{LogRange, LogTarget};
 pub use node_update::NodeRevision;
-pub(crate) use node_update::ObjectRevision;
 pub(crate) use read::ApiListing;
 pub use read::TaskFilter;
 pub(crate) use service_lists::{KnownServices, ServiceList};
@@ -115,7 +114,7 @@ mod tests {
             _ => Reply::told(200, r#"{"Warnings":["mind \u001b[1mthe gap"]}"#),
         });
         let docker = server.docker(false);
-        let revision = docker.get_for_update("kitchen-sink").await.unwrap();
+        let revision = docker.get_for_update(&"kitchen-sink".into()).await.unwrap();
         let edits = edits();
         assert_eq!(revision.edit_state(&edits), SpecEditState::Before);
         assert_eq!(revision.rest_before(&edits), revision.service.rest);
@@ -151,7 +150,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn where_a_service_stands() {
         let server = FakeEngine::new(|_| Reply::told(200, capture(SINK)));
-        let revision = server.docker(true).get_for_update("x").await.unwrap();
+        let revision = server.docker(true).get_for_update(&"x".into()).await.unwrap();
         let swapped: Vec<SpecEdit> =
             edits().into_iter().map(|edit| SpecEdit { before: edit.after, after: edit.before, ..edit }).collect();
         assert_eq!(revision.edit_state(&swapped), SpecEditState::After);
@@ -165,7 +164,7 @@ mod tests {
     async fn read_only_sends_no_write() {
         let server = FakeEngine::new(|_| Reply::told(200, capture(SINK)));
         let docker = server.docker(true);
-        let revision = docker.get_for_update("x").await.unwrap();
+        let revision = docker.get_for_update(&"x".into()).await.unwrap();
         server.calls();
         assert!(matches!(docker.post_as_read(&revision).await, Err(DockerError::ReadOnly { .. })));
         assert!(matches!(docker.create_config("n", &BTreeMap::new(), b"x").await, Err(DockerError::ReadOnly { .. })));
@@ -185,7 +184,7 @@ mod tests {
             _ => Reply::told(200, "{}"),
         });
         let docker = server.docker(false);
-        let revision = docker.get_for_update("x").await.unwrap();
+        let revision = docker.get_for_update(&"x".into()).await.unwrap();
         server.calls();
         // Polled once, then dropped: at that point the request has only been started.
         assert!(tokio::time::timeout(Duration::ZERO, docker.post_as_read(&revision)).await.is_err());
@@ -205,7 +204,7 @@ mod tests {
         let late = docker.nodes().await.unwrap_err();
         assert_eq!(late.to_string(), "reading the nodes: no answer within 10 s");
         assert!(matches!(docker.info().await.unwrap_err(), DockerError::Broken { .. }));
-        let revision = docker.get_for_update("x").await.unwrap();
+        let revision = docker.get_for_update(&"x".into()).await.unwrap();
         let late = docker.post_as_read(&revision).await.unwrap_err();
         assert!(
             matches!(late, DockerError::Timeout { after, .. } if after == Duration::from_secs(30)) && !late.is_final()
@@ -262,7 +261,7 @@ mod tests {
         let docker = server.docker(false);
         docker.ping().await.unwrap();
         server.become_api("1.51");
-        let revision = docker.get_for_update("x").await.unwrap();
+        let revision = docker.get_for_update(&"x".into()).await.unwrap();
         docker.post_as_read(&revision).await.unwrap();
         assert!(server.calls().last().unwrap().starts_with("POST /v1.51/services/"));
     }
@@ -277,11 +276,11 @@ mod tests {
         });
         server.become_api("1.51");
         let docker = server.docker(false);
-        let revision = docker.get_for_update("x").await.unwrap();
+        let revision = docker.get_for_update(&"x".into()).await.unwrap();
         server.become_api("1.41");
         let refused = docker.post_as_read(&revision).await.unwrap_err();
         assert!(!refused.is_final(), "{refused}");
-        let again = docker.get_for_update("x").await.unwrap();
+        let again = docker.get_for_update(&"x".into()).await.unwrap();
         docker.post_as_read(&again).await.unwrap();
     }
 

@@ -8,6 +8,7 @@ use serde_json::{Value, from_slice};
 use super::client::{Docker, encoded, filters};
 use super::error::DockerError;
 use super::json_decoder::{self, TaskDecoder};
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::world::EngineInfo;
@@ -18,12 +19,12 @@ pub enum TaskFilter<'a> {
     /// All tasks whose desired state is running.
     Running,
     /// The tasks of these services, by id, whose desired state is running.
-    RunningOf(&'a [String]),
+    RunningOf(&'a [ServiceId]),
     /// All stored tasks of a node, by id. On a node that is down the desired state of its tasks is shutdown,
     /// although the swarm counts them as running.
-    On(&'a str),
+    On(&'a NodeId),
     /// All stored tasks of these services, by id, with the hash of the untouched part of their templates.
-    History(&'a [String]),
+    History(&'a [ServiceId]),
 }
 
 /// The engine's info, and its role in a swarm.
@@ -156,7 +157,7 @@ pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
     SystemInfo {
         engine: EngineInfo {
             swarm: text("/Swarm/Cluster/ID"),
-            node: text("/Swarm/NodeID"),
+            node: text("/Swarm/NodeID").into(),
             host: text("/Name"),
             api,
             version: text("/ServerVersion"),
@@ -172,8 +173,8 @@ pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
     }
 }
 
-pub(super) fn strs(ids: &[String]) -> Vec<&str> {
-    ids.iter().map(String::as_str).collect()
+pub(super) fn strs(ids: &[ServiceId]) -> Vec<&str> {
+    ids.iter().map(ServiceId::as_str).collect()
 }
 
 /// Reads a list entry by entry, so that an unreadable entry does not affect the others; `null` is an empty list.

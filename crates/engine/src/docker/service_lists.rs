@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use super::client::filters;
 use super::read::{entries, listing, readable, strs};
 use super::{ApiListing, Docker, DockerError, json_decoder};
+use pinnace_core::id::ServiceId;
 use pinnace_core::swarm::Service;
 
 /// What is read here, for the messages of errors.
@@ -19,18 +20,18 @@ const LONG: usize = 100;
 
 /// The ids of services by a hash of what was read of them last.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct KnownServices(Arc<Mutex<HashMap<u64, String>>>);
+pub(crate) struct KnownServices(Arc<Mutex<HashMap<u64, ServiceId>>>);
 
 /// A list of services, compared with what was known of them.
 pub(crate) struct ServiceList {
     /// The ids of all that can be understood.
-    pub(crate) ids: BTreeSet<String>,
+    pub(crate) ids: BTreeSet<ServiceId>,
     /// Those that are new or have changed.
     pub(crate) changed: ApiListing<Service>,
 }
 
 impl KnownServices {
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, String>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<u64, ServiceId>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -40,12 +41,12 @@ impl KnownServices {
     }
 
     /// Forgets all other services: one that is missing in a list must be read when it is back.
-    pub(crate) fn keep_only(&self, ids: &BTreeSet<String>) {
+    pub(crate) fn keep_only(&self, ids: &BTreeSet<ServiceId>) {
         self.lock().retain(|_, id| ids.contains(id));
     }
 
     /// Forgets services that were removed.
-    pub(crate) fn forget(&self, ids: &[String]) {
+    pub(crate) fn forget(&self, ids: &[ServiceId]) {
         self.lock().retain(|_, id| !ids.contains(id));
     }
 }
@@ -55,7 +56,7 @@ impl Docker {
     ///
     /// # Errors
     /// The same as [`Docker::nodes`].
-    pub async fn services(&self, ids: Option<&[String]>) -> Result<Vec<Service>, DockerError> {
+    pub async fn services(&self, ids: Option<&[ServiceId]>) -> Result<Vec<Service>, DockerError> {
         Ok(self.list_services(ids).await?.items)
     }
 
@@ -63,12 +64,12 @@ impl Docker {
     ///
     /// # Errors
     /// The same as [`Docker::nodes`].
-    pub(crate) async fn list_services(&self, ids: Option<&[String]>) -> Result<ApiListing<Service>, DockerError> {
+    pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
         listing(SERVICES, &self.get_services(ids).await?, |raw| self.read_service(raw))
     }
 
     /// Reads the text of such a list.
-    async fn get_services(&self, ids: Option<&[String]>) -> Result<Bytes, DockerError> {
+    async fn get_services(&self, ids: Option<&[ServiceId]>) -> Result<Bytes, DockerError> {
         let path = match ids {
             None => "/services?status=true".to_owned(),
             Some(ids) => format!("/services?status=true&{}", filters(&[("id", &strs(ids))])),
@@ -87,7 +88,7 @@ impl Docker {
     /// The same as [`Docker::nodes`].
     pub(crate) async fn list_changed_services(
         &self,
-        ids: Option<&[String]>,
+        ids: Option<&[ServiceId]>,
         known: &KnownServices,
     ) -> Result<ServiceList, DockerError> {
         let body = self.get_services(ids).await?;
@@ -109,7 +110,7 @@ impl Docker {
         let changed = readable(SERVICES, read, |service| service);
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
-            let changed: BTreeSet<&String> = fresh.values().collect();
+            let changed: BTreeSet<&ServiceId> = fresh.values().collect();
             known.retain(|_, id| !changed.contains(id));
             known.extend(fresh);
         }

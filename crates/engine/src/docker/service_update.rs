@@ -17,6 +17,7 @@ use super::error::DockerError;
 use super::json_decoder::ServiceJson;
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
+use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
@@ -113,7 +114,7 @@ impl Docker {
     ///
     /// # Errors
     /// A fault if it cannot be read or does not exist ([`DockerError::is_not_found`]).
-    pub async fn get_for_update(&self, service_id: &str) -> Result<ServiceRevision, DockerError> {
+    pub async fn get_for_update(&self, service_id: &ServiceId) -> Result<ServiceRevision, DockerError> {
         let what = format!("reading service {}", clean(service_id));
         let (body, api) = self.get_with_api(&what, &format!("/services/{}", encoded(service_id))).await?;
         let read = ServiceRevision::read(&body, api).ok_or_else(|| DockerError::bad(&what, "it is not a service"))?;

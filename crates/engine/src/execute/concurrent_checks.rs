@@ -9,7 +9,7 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, WAITS};
 use pinnace_core::finding::Code;
-use pinnace_core::plan::{Interference, Plan, Unit, may_touch};
+use pinnace_core::plan::{Interference, Plan, Step, may_touch};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
 
@@ -44,7 +44,7 @@ pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<String> {
 impl ChangeRun {
     /// Stops the change if something interferes with a unit that the operator was not asked about yet. Returns whether it
     /// stopped.
-    pub(super) async fn stops_for_others(&mut self, at: usize, unit: &Unit) -> Result<bool, LeaseLost> {
+    pub(super) async fn stops_for_others(&mut self, at: usize, unit: &Step) -> Result<bool, LeaseLost> {
         let mut faults = 0;
         let found = loop {
             match self.interference(unit).await {
@@ -69,7 +69,7 @@ impl ChangeRun {
         Ok(true)
     }
 
-    async fn interference(&self, unit: &Unit) -> Result<Vec<Interference>, DockerError> {
+    async fn interference(&self, unit: &Step) -> Result<Vec<Interference>, DockerError> {
         let mut found = concurrent_changes(&self.cluster, &self.record.plan).await?;
         found.extend(Interference::of_nodes(unit, &self.cluster.docker.nodes().await?));
         Ok(found)

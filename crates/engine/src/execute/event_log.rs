@@ -6,7 +6,7 @@ use pinnace_core::plan::ChangeRecord;
 /// Logs an event of a change.
 pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
     let (change, plan) = (&record.change, &record.plan);
-    let name = |unit: &usize| plan.units.get(*unit).map_or("", |unit| unit.service.as_str());
+    let name = |unit: &usize| plan.units.get(*unit).map_or("", |unit| unit.name.as_str());
     match event {
         ChangeEventKind::Begun { seq, by, .. } => {
             tracing::info!("change {change}: number {seq} of {}, by {by}", plan.group);

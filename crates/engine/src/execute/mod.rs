@@ -1,18 +1,13 @@
 //! The execution of a plan by the protocol in `docs/journal.md`: every step is journaled before it is made, units
 //! follow one another, and each decision comes from the plan or from an order.
 
-mod auth;
 mod concurrent_checks;
-mod converge;
+mod drivers;
 mod event_log;
 mod lease;
-mod plan_summary;
 mod resume;
 mod run;
-mod scale_checks;
 mod start;
-mod unit;
-mod unit_checks;
 
 pub use resume::TakeoverRefusal;
 pub use run::{ChangeRun, RunOutcome};
@@ -26,6 +21,7 @@ use crate::docker::DockerError;
 use crate::identity;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, SentCommand};
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::settings::Settings;
 use pinnace_core::world::CutOff;
@@ -54,7 +50,7 @@ impl ExecuteOptions {
 #[derive(Clone, Debug)]
 pub struct ExecutionStart {
     admitted: Admitted,
-    change: String,
+    change: ChangeId,
     /// The journal's entries for a change that is taken over.
     unfinished: Option<Box<resume::Unfinished>>,
 }
@@ -68,7 +64,7 @@ impl ExecutionStart {
     pub async fn prepare(
         cluster: &Cluster,
         admitted: Admitted,
-        change: String,
+        change: ChangeId,
         is_silent: impl Fn(&ChangeSlot) -> bool,
     ) -> Result<Self, TakeoverRefusal> {
         let unfinished = match admitted.takeover() {
@@ -101,7 +97,7 @@ pub enum StartRefusal {
     #[error("change {change} by {by} is not finished")]
     GroupBusy {
         /// The id of the change, for `pinnace resume`.
-        change: String,
+        change: ChangeId,
         /// The operator of the change.
         by: String,
     },
@@ -124,7 +120,7 @@ pub enum StartRefusal {
     #[error("a newer pinnace made change {change} of the group")]
     Newer {
         /// The id of the change, for `pinnace resume`.
-        change: String,
+        change: ChangeId,
     },
     /// An entry of the journal that is no change has the number that the change needs.
     #[error("not started: config {config} has the next number of the group, and is no change that can be read")]
@@ -136,7 +132,7 @@ pub enum StartRefusal {
     #[error("change {change} cannot be resumed: its record is that of another change")]
     Misplaced {
         /// The id of the change.
-        change: String,
+        change: ChangeId,
     },
     /// The claim may or may not have succeeded.
     #[error("not started: {why}; the claim may still appear in the history; no service was changed")]
@@ -208,13 +204,13 @@ pub async fn execute(
 }
 
 /// Returns the id of the change that is taken over, or creates one for a new change.
-pub fn change_id(admitted: &Admitted) -> String {
+pub fn change_id(admitted: &Admitted) -> ChangeId {
     admitted.takeover().map_or_else(new_change, |takeover| takeover.change.clone())
 }
 
 /// Creates the id of a new change: a `UUIDv7`, so that ids sort by age.
-pub fn new_change() -> String {
-    uuid::Uuid::now_v7().to_string()
+pub fn new_change() -> ChangeId {
+    uuid::Uuid::now_v7().to_string().into()
 }
 
 /// Creates a random name for the owner of a slot.

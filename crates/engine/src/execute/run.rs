@@ -6,24 +6,19 @@ use tokio::sync::mpsc;
 
 use super::event_log::log_event;
 use super::lease::{LeaseLost, SlotWriter};
-use super::plan_summary::summary;
 use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
 use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, ExecutionStep, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
-use pinnace_core::journal::{ChangeState, OperatorCommandEntry, UnitState, UpdateIntent};
-use pinnace_core::plan::ChangeRecord;
+use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, UnitState, UpdateIntent};
+use pinnace_core::plan::{ChangeRecord, Inverse, Step};
+use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);
-
-/// The reason why an automatic rollback leaves units as they are.
-const KEPT: &str = "not rolled back, because the image before was failing";
-/// The same, for a unit whose new version changed the data.
-const KEPT_FOR_DATA: &str = "not rolled back, because the image before may not read the data any more";
 
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -81,7 +76,7 @@ impl ChangeRun {
         progress: Progress,
     ) -> Self {
         let (OwnedLease { keeper, owner }, ChangeChannels { orders, events }) = (lease, control);
-        let sum = clean(&summary(&record.plan));
+        let sum = clean(&record.plan.summary());
         let (doubt, slow, log_failed, pressed, log) = (None, None, false, Vec::new(), Vec::new());
         let answered = Vec::new();
         Self {
@@ -149,8 +144,8 @@ impl ChangeRun {
                 ExecutionStep::End(_) | ExecutionStep::EndKeeping(_) if self.doubt.is_some() => {
                     self.settle_doubt().await.map(drop)
                 }
-                ExecutionStep::Forward(unit) => self.unit(unit, pinnace_core::journal::Direction::Forward).await,
-                ExecutionStep::RollBack(unit) => self.unit(unit, pinnace_core::journal::Direction::Back).await,
+                ExecutionStep::Forward(unit) => self.take_step(unit, Direction::Forward).await,
+                ExecutionStep::RollBack(unit) => self.take_step(unit, Direction::Back).await,
                 ExecutionStep::Ask(question) => self.ask(question).await,
                 ExecutionStep::End(state) => match self.end(state, &[]).await {
                     Ok(()) => return RunOutcome::Ended(state),
@@ -182,7 +177,7 @@ impl ChangeRun {
             Question::Stopped if !self.progress.trouble.is_empty() => format!("{WAITS}{}", self.progress.trouble),
             question => question.describe(plan),
         });
-        let sum = clean(&asked.unwrap_or_else(|| summary(plan)));
+        let sum = clean(&asked.unwrap_or_else(|| plan.summary()));
         if std::mem::replace(&mut self.sum, sum.clone()) == sum { Ok(()) } else { self.write(|_| ()).await }
     }
 
@@ -256,6 +251,26 @@ impl ChangeRun {
             }
         }
         Ok(())
+    }
+
+    /// Reports a trouble if it is new; an empty text reports its end.
+    pub(super) fn trouble(&mut self, text: &str) {
+        // Calls name a service by its id, which nobody knows.
+        let named = self.record.plan.units.iter().filter_map(|step| Some((step.target().id()?, &step.name)));
+        let text =
+            named.filter(|(id, _)| !id.is_empty()).fold(text.to_owned(), |text, (id, name)| text.replace(id, name));
+        if self.progress.trouble != text {
+            self.emit(ChangeEventKind::Trouble { text });
+        }
+    }
+
+    pub(super) fn state_of(&self, at: usize) -> UnitState {
+        self.progress.units.get(at).map_or(UnitState::Untouched, |step| step.state)
+    }
+
+    /// Reports why a step failed.
+    pub(super) fn fail(&mut self, at: usize, Problem { why, hint }: Problem) {
+        self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
 
     /// Sets a unit's state, in the slot first.
@@ -338,14 +353,14 @@ impl ChangeRun {
             let mut at = 0..;
             plan.units.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
         }
-        let mut sum = format!("{}: {}", state.label(), summary(&plan));
+        let mut sum = format!("{}: {}", state.label(), plan.summary());
         for unit in kept {
-            let changes_data = self.record.plan.units.get(*unit).is_some_and(|unit| unit.changes_data);
-            let why = if changes_data { KEPT_FOR_DATA } else { KEPT };
-            if !sum.contains(why) {
+            let Some(Inverse::OnOrder(why)) = self.record.plan.units.get(*unit).map(Step::inverse) else { continue };
+            let why = format!("not rolled back, because {why}");
+            if !sum.contains(&why) {
                 sum = format!("{sum}; {why}");
             }
-            self.emit(ChangeEventKind::Noted { unit: *unit, text: why.to_owned() });
+            self.emit(ChangeEventKind::Noted { unit: *unit, text: why });
         }
         let text = sum.clone();
         self.write(move |labels| {

@@ -4,20 +4,21 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::concurrent_checks::{absent_nodes, concurrent_changes};
+use super::drivers::driver;
 use super::lease::{LeaseLost, SlotWriter};
-use super::plan_summary::summary;
 use super::run::{ChangeRun, OwnedLease};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
-use crate::docker::{DockerError, ObjectRevision, SpecEditState};
+use crate::docker::DockerError;
 use crate::identity;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
 use pinnace_core::admission::Admitted;
-use pinnace_core::change::{ChangeEventKind, Progress, node_overtaken};
+use pinnace_core::change::{ChangeEventKind, Progress};
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
 use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState, record_size};
-use pinnace_core::plan::{ChangeRecord, Plan, removal_obstacle};
+use pinnace_core::plan::{ChangeRecord, Plan, Target};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
 use pinnace_core::world::{CutOff, Observation, World};
@@ -31,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 pub(super) async fn begin(
     cluster: Cluster,
     admitted: &Admitted,
-    change: String,
+    change: ChangeId,
     options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
@@ -44,9 +45,7 @@ pub(super) async fn begin(
     if let Some(found) = concurrent_changes(&cluster, &plan).await.map_err(StartRefusal::Fault)?.first() {
         return Err(StartRefusal::Stale { moved: found.describe() });
     }
-    if let Some((_, unit)) = plan.active().next() {
-        cluster.docker.updates_pass(unit.object, &unit.service_id).await.map_err(StartRefusal::Fault)?;
-    }
+    may_update(&cluster, &plan).await?;
     let record = ChangeRecord { v: plan.v, change: change.clone(), plan, extra: serde_json::Map::new() };
     let size = record_size(&record);
     if size > RECORD_LIMIT {
@@ -95,45 +94,20 @@ pub(super) async fn reached_nodes(cluster: &Cluster) -> Result<Vec<Node>, StartR
 
 /// Refuses a plan if one of its services or nodes has changed since it was made.
 async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
-    let stale = |moved: String| Err(StartRefusal::Stale { moved });
     let mut seen = BTreeSet::new();
-    // Of several edits of a node, only the first starts from its present spec.
-    for (_, unit) in plan.active().filter(|(_, unit)| seen.insert(&unit.service_id)) {
-        let (noun, name) = (unit.object.noun(), &unit.service);
-        let revision = match cluster.docker.object_for_update(unit.object, &unit.service_id).await {
-            Ok(revision) => revision,
-            Err(fault) if fault.is_not_found() => return stale(format!("{noun} {name} no longer exists")),
-            Err(fault) => return Err(StartRefusal::Fault(fault)),
-        };
-        let state = revision.edit_state(&unit.edits);
-        if state == SpecEditState::Before && revision.rest_before(&unit.edits) != unit.rest {
-            return stale(format!("another client edited {noun} {name}"));
-        }
-        match &revision {
-            ObjectRevision::Node(now) if state != SpecEditState::Before => {
-                return stale(format!("node {name}: {}", node_overtaken(&now.node)));
-            }
-            ObjectRevision::Service(now) => {
-                if let (true, Some((then, _))) = (state != SpecEditState::Before, unit.value_edit()) {
-                    return stale(format!("service {name} does not have {then} any more"));
-                }
-                // A unit that sets the number of replicas leaves the image as it is, so another one is not among its
-                // edits.
-                if now.service.image() != unit.from.image && (state != SpecEditState::Before || !unit.edits_image()) {
-                    return stale(format!("service {name} runs {} now, not {}", now.service.image(), unit.from.image));
-                }
-                if state != SpecEditState::Before {
-                    return stale(format!("another client edited {noun} {name}"));
-                }
-            }
-            ObjectRevision::Node(now) => {
-                if let Some((why, _)) = removal_obstacle(&now.node).filter(|_| unit.removes_node()) {
-                    return stale(format!("node {name}: {why}"));
-                }
-            }
+    // Of several steps with one target, only the first starts from its present state.
+    for step in plan.active().map(|(_, step)| step).filter(|step| seen.insert(step.target())).collect::<Vec<_>>() {
+        if let Some(moved) = driver(step).moved(&cluster.docker, step).await.map_err(StartRefusal::Fault)? {
+            return Err(StartRefusal::Stale { moved });
         }
     }
     Ok(())
+}
+
+/// Refuses a plan if a filter before the engine would refuse its first update.
+pub(super) async fn may_update(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
+    let first = plan.active().map(|(_, step)| step.target()).find(|target| *target != Target::Nothing);
+    cluster.docker.updates_pass(first.unwrap_or(Target::Nothing)).await.map_err(StartRefusal::Fault)
 }
 
 async fn note(cluster: &Cluster, record: &ChangeRecord, kind: DiskKind) -> Result<(), StartRefusal> {
@@ -162,7 +136,7 @@ async fn claim(
         by: clean(by),
         why: clean(&plan.reason(reason)),
         at: Some(cluster.docker.clock().now()),
-        sum: clean(&summary(plan)),
+        sum: clean(&plan.summary()),
         home: identity::process(),
         extra: std::collections::BTreeMap::new(),
     };
@@ -195,9 +169,9 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
 }
 
 /// Returns the refusal for a slot that another owner created under our number.
-fn taken(slot: ChangeSlot, change: &str) -> StartRefusal {
+fn taken(slot: ChangeSlot, change: &ChangeId) -> StartRefusal {
     let by = slot.labels.by;
-    if slot.change == change {
+    if slot.change == *change {
         StartRefusal::Lost { by }
     } else if slot.labels.state.is_terminal() {
         StartRefusal::Stale { moved: format!("{by} changed the group meanwhile") }
@@ -240,7 +214,7 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
 async fn same_pins(cluster: &Cluster, slots: Vec<ChangeSlot>, plan: &Plan) -> Result<(), StartRefusal> {
     let (mut world, now) = (World::default(), cluster.docker.clock().now());
     world.apply(Observation::Slots(slots), now);
-    let unread = world.history(&plan.group).pins().err().map(str::to_owned);
+    let unread = world.history(&plan.group).pins().err().cloned();
     if let Some(change) = unread {
         world.apply(cluster.journal.observe_record(&change).await.map_err(StartRefusal::Fault)?, now);
     }

@@ -319,7 +319,7 @@ mod tests {
 
     fn note(text: &str) -> LocalEvent {
         let group = GroupKey { kind: GroupKind::Stack, name: "shop".into() };
-        LocalEvent::new(Time(1_800_000_000_000), "c1", &group, LoggedEventKind::Note { text: text.into() })
+        LocalEvent::new(Time(1_800_000_000_000), &"c1".into(), &group, LoggedEventKind::Note { text: text.into() })
     }
 
     fn texts(loaded: &LoadedLog) -> Vec<&str> {

@@ -12,6 +12,7 @@ use super::object_store::JournalObjectStore;
 use crate::clock::Clock;
 use crate::docker::{ConfigObject, Docker, DockerError};
 use pinnace_core::change::ChangeEvent;
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::UnreadableRecord;
 use pinnace_core::journal::{
     ChangeSlot, ExternalDeploy, LABEL_GROUP, LABEL_SEEN, LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, StoredConfig,
@@ -118,7 +119,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the store cannot be read, or if the record is damaged.
-    pub async fn record(&self, change: &str) -> Result<Option<ChangeRecord>, DockerError> {
+    pub async fn record(&self, change: &ChangeId) -> Result<Option<ChangeRecord>, DockerError> {
         match self.stored_record(change).await? {
             Ok(record) => Ok(record),
             Err(damaged) => {
@@ -132,7 +133,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub(crate) async fn observe_record(&self, change: &str) -> Result<Observation, DockerError> {
+    pub(crate) async fn observe_record(&self, change: &ChangeId) -> Result<Observation, DockerError> {
         let change = change.to_owned();
         Ok(match self.stored_record(&change).await? {
             Ok(record) => Observation::Record { change, record: record.map(Box::new) },
@@ -144,7 +145,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub(crate) async fn observe_records(&self, changes: &[String]) -> Result<Vec<Observation>, DockerError> {
+    pub(crate) async fn observe_records(&self, changes: &[ChangeId]) -> Result<Vec<Observation>, DockerError> {
         let mut seen = Vec::new();
         for changes in changes.chunks(RECORDS_AT_ONCE) {
             if let [change] = changes {
@@ -167,7 +168,10 @@ impl Journal {
         Ok(seen)
     }
 
-    async fn stored_record(&self, change: &str) -> Result<Result<Option<ChangeRecord>, UnreadableRecord>, DockerError> {
+    async fn stored_record(
+        &self,
+        change: &ChangeId,
+    ) -> Result<Result<Option<ChangeRecord>, UnreadableRecord>, DockerError> {
         let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
         Ok(config.as_ref().map(read_record).transpose())
     }
@@ -207,7 +211,7 @@ impl Journal {
         &self,
         group: &GroupKey,
         seq: u64,
-        change: &str,
+        change: &ChangeId,
         labels: &SlotContent,
         version: u32,
     ) -> Result<ClaimResult, DockerError> {
@@ -221,7 +225,7 @@ impl Journal {
             (Some(None), _) => Ok(ClaimResult::Blocked(name)),
             (Some(Some(slot)), _) if slot.v == 0 => Ok(ClaimResult::Blocked(name)),
             (Some(Some(slot)), _) => {
-                let ours = slot.change == change && !slot.is_foreign() && slot.labels.is_stored_as(labels);
+                let ours = slot.change == *change && !slot.is_foreign() && slot.labels.is_stored_as(labels);
                 Ok(if ours { ClaimResult::Ours(Box::new(slot)) } else { ClaimResult::Taken(Box::new(slot)) })
             }
             (None, Err(fault)) => Err(fault),
@@ -239,7 +243,12 @@ impl Journal {
     }
 
     /// Writes the events of a change, without the oldest ones if they are too many; best effort.
-    pub(crate) async fn put_log(&self, change: &str, owner: &str, events: &[ChangeEvent]) -> Result<(), DockerError> {
+    pub(crate) async fn put_log(
+        &self,
+        change: &ChangeId,
+        owner: &str,
+        events: &[ChangeEvent],
+    ) -> Result<(), DockerError> {
         let mut lines: Vec<String> = Vec::new();
         let mut size = 0;
         for event in events.iter().rev() {
@@ -252,7 +261,7 @@ impl Journal {
         }
         lines.reverse();
         let name = format!("{LOG}{change}.{owner}");
-        let labels = [("pinnace.log".to_owned(), change.to_owned())].into();
+        let labels = [("pinnace.log".to_owned(), change.to_string())].into();
         self.store.create(&name, &labels, lines.join("\n").as_bytes()).await
     }
 

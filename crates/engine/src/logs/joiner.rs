@@ -1,5 +1,6 @@
 //! Whole lines from the pieces that an engine stores: those of several tasks and streams arrive mixed.
 
+use pinnace_core::id::NodeId;
 use pinnace_core::logs::{LogOrigin, StyledText};
 use pinnace_core::size::size;
 use pinnace_core::time::Time;
@@ -13,7 +14,7 @@ pub(super) struct LogLine {
     pub source: LogOrigin,
     pub at: Option<Time>,
     pub task: Option<String>,
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     pub text: StyledText,
 }
 

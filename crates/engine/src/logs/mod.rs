@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogTarget};
 use batch::{BatchEnd, next_batch};
 use joiner::{LineJoiner, LogLine};
+use pinnace_core::id::ServiceId;
 use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
 use pinnace_core::time::Time;
 use repeats::{REPEATED, RepeatFilter};
@@ -46,7 +47,7 @@ const TAIL: u32 = 50_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogRequest {
     /// The ids of the services.
-    pub services: Vec<String>,
+    pub services: Vec<ServiceId>,
     /// The time of the first line; `None` for the last lines of each task.
     pub since: Option<Time>,
     /// Set to wait for new lines.
@@ -148,7 +149,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     /// Reads the log of a service to its end; when following, until the service is gone.
-    async fn read_service(&self, service: &str) -> Result<(), DockerError> {
+    async fn read_service(&self, service: &ServiceId) -> Result<(), DockerError> {
         let (repeats, joiner) = (RepeatFilter::default(), LineJoiner::new(LONGEST_LINE));
         let mut progress = ServiceProgress { is_settled: false, newest: None, repeats, joiner };
         let permit =
@@ -175,7 +176,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     /// Reads one stream of a service until it ends, or is silent although it should end.
     async fn read_stream(
         &self,
-        service: &str,
+        service: &ServiceId,
         follow: bool,
         progress: &mut ServiceProgress,
     ) -> Result<(), DockerError> {
@@ -236,7 +237,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     /// Returns the lines that these pieces complete, and takes note of what the engine reports among them.
-    fn join(&self, service: &str, pieces: Vec<LogPiece>, progress: &mut ServiceProgress) -> Vec<LogLine> {
+    fn join(&self, service: &ServiceId, pieces: Vec<LogPiece>, progress: &mut ServiceProgress) -> Vec<LogLine> {
         let mut lines = Vec::with_capacity(pieces.len());
         for piece in pieces {
             if piece.source == LogOrigin::Engine {
@@ -254,7 +255,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         lines
     }
 
-    async fn report_lines(&self, service: &str, lines: Vec<LogLine>, progress: &ServiceProgress) {
+    async fn report_lines(&self, service: &ServiceId, lines: Vec<LogLine>, progress: &ServiceProgress) {
         let mut entries = Vec::with_capacity(lines.len());
         let mut is_refreshed = false;
         for line in lines {
@@ -269,7 +270,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 let _ = self.refresh().await;
                 known = self.directory().task(&id);
             }
-            let task = known.unwrap_or_else(|| self.directory().add_unknown(&id, service, line.node.as_deref()));
+            let task = known.unwrap_or_else(|| self.directory().add_unknown(&id, service, line.node.as_ref()));
             entries.push(LogEntry { at: line.at, task, origin: line.source, text: line.text });
         }
         if !entries.is_empty() {
@@ -296,7 +297,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         (self.report)(LogNews::Gaps(gaps));
     }
 
-    fn set_gap(&self, service: &str, reason: Option<&str>) {
+    fn set_gap(&self, service: &ServiceId, reason: Option<&str>) {
         let is_new = {
             let mut directory = self.directory();
             let name = directory.service_name(service);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::docker::{Docker, DockerError, TaskFilter};
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::logs::{LogGap, LoggedTask};
 use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, nodes_by_id};
 
@@ -12,11 +13,11 @@ use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, 
 pub(super) struct TaskDirectory {
     /// The names of each task by id; those of removed tasks stay.
     names: BTreeMap<String, Arc<LoggedTask>>,
-    services: BTreeMap<String, Service>,
+    services: BTreeMap<ServiceId, Service>,
     tasks: Vec<Task>,
-    nodes: BTreeMap<String, Node>,
+    nodes: BTreeMap<NodeId, Node>,
     /// The ids of the nodes that sent a line.
-    heard: BTreeSet<String>,
+    heard: BTreeSet<NodeId>,
     /// The reasons why lines are missing, by the name of the node or service.
     gaps: BTreeMap<String, String>,
 }
@@ -30,9 +31,9 @@ pub(super) struct DirectoryUpdate {
 
 impl DirectoryUpdate {
     /// Reads services, tasks and nodes.
-    pub(super) async fn read(docker: &Docker, services: &[String]) -> Result<Self, DockerError> {
+    pub(super) async fn read(docker: &Docker, services: &[ServiceId]) -> Result<Self, DockerError> {
         let (found, nodes) = tokio::try_join!(docker.services(Some(services)), docker.nodes())?;
-        let ids: Vec<String> = found.iter().map(|service| service.id.clone()).collect();
+        let ids: Vec<ServiceId> = found.iter().map(|service| service.id.clone()).collect();
         let tasks = if ids.is_empty() { Vec::new() } else { docker.tasks(TaskFilter::History(&ids)).await? };
         Ok(Self { services: found, tasks, nodes })
     }
@@ -44,7 +45,7 @@ impl TaskDirectory {
         self.nodes = nodes_by_id(nodes);
         self.services.extend(services.into_iter().map(|service| (service.id.clone(), service)));
         for task in &tasks {
-            let names = self.named(&task.id, &task.service, task.slot, task.node.as_deref());
+            let names = self.named(&task.id, &task.service, task.slot, task.node.as_ref());
             if self.names.get(&task.id).is_none_or(|known| **known != names) {
                 self.names.insert(task.id.clone(), Arc::new(names));
             }
@@ -52,7 +53,7 @@ impl TaskDirectory {
         self.tasks = tasks;
     }
 
-    fn named(&self, id: &str, service: &str, slot: Option<u64>, node: Option<&str>) -> LoggedTask {
+    fn named(&self, id: &str, service: &ServiceId, slot: Option<u64>, node: Option<&NodeId>) -> LoggedTask {
         let service = self.services.get(service);
         LoggedTask {
             id: id.to_owned(),
@@ -69,7 +70,7 @@ impl TaskDirectory {
     }
 
     /// Adds the names of a task that is in no list, from what its line says.
-    pub(super) fn add_unknown(&mut self, id: &str, service: &str, node: Option<&str>) -> Arc<LoggedTask> {
+    pub(super) fn add_unknown(&mut self, id: &str, service: &ServiceId, node: Option<&NodeId>) -> Arc<LoggedTask> {
         let names = self.named(id, service, None, node);
         Arc::clone(self.names.entry(id.to_owned()).or_insert_with(|| Arc::new(names)))
     }
@@ -80,12 +81,12 @@ impl TaskDirectory {
     }
 
     /// Returns the name of a service; its id if it is not known.
-    pub(super) fn service_name(&self, id: &str) -> String {
-        self.services.get(id).map_or_else(|| id.to_owned(), |service| service.name.clone())
+    pub(super) fn service_name(&self, id: &ServiceId) -> String {
+        self.services.get(id).map_or_else(|| id.to_string(), |service| service.name.clone())
     }
 
     /// Notes that a node sent a line.
-    pub(super) fn hear(&mut self, node: &str) {
+    pub(super) fn hear(&mut self, node: &NodeId) {
         if !self.heard.contains(node) {
             self.heard.insert(node.to_owned());
         }
@@ -104,9 +105,9 @@ impl TaskDirectory {
         let named: Vec<(String, String)> = self
             .nodes
             .values()
-            .filter(|node| text.contains(&node.id))
+            .filter(|node| text.contains(node.id.as_str()))
             .map(|node| {
-                let reason = text.split(&node.id).nth(1).unwrap_or_default();
+                let reason = text.split(node.id.as_str()).nth(1).unwrap_or_default();
                 let reason = reason.split([',', ';']).next().unwrap_or_default().trim();
                 (node.hostname.clone(), reason.to_owned())
             })

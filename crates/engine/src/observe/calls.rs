@@ -6,6 +6,7 @@ use super::heartbeat_monitor::SlotRead;
 use super::{cleaned, confirmed_nodes, histories_of, slots};
 use crate::docker::{ApiListing, Docker, DockerError, KnownServices, ServiceList, TaskFilter};
 use crate::journal::Journal;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::swarm::{Node, Task};
 use pinnace_core::world::EngineInfo;
@@ -31,11 +32,11 @@ pub(super) enum CallResult {
     Engine(EngineInfo),
     Nodes(ApiListing<Node>),
     Services(ServiceList),
-    Some { asked: Vec<String>, found: ServiceList },
-    Running { of: Option<Vec<String>>, tasks: ApiListing<Task> },
+    Some { asked: Vec<ServiceId>, found: ServiceList },
+    Running { of: Option<Vec<ServiceId>>, tasks: ApiListing<Task> },
     OnNode(Vec<Task>),
-    NodeInView { node: String, tasks: Vec<Task> },
-    Histories(Vec<(String, Vec<Task>)>),
+    NodeInView { node: NodeId, tasks: Vec<Task> },
+    Histories(Vec<(ServiceId, Vec<Task>)>),
     Slots(Vec<ChangeSlot>),
     ChangeSlot(Box<ChangeSlot>),
     Open(Vec<SlotRead>),
@@ -56,7 +57,7 @@ pub(super) fn services(docker: Docker, known: KnownServices) -> PendingCall {
     Box::pin(async move { Ok(CallResult::Services(docker.list_changed_services(None, &known).await?)) })
 }
 
-pub(super) fn some(docker: Docker, known: KnownServices, asked: Vec<String>) -> PendingCall {
+pub(super) fn some(docker: Docker, known: KnownServices, asked: Vec<ServiceId>) -> PendingCall {
     Box::pin(async move {
         let found = docker.list_changed_services(Some(&asked), &known).await?;
         // One that cannot be understood is not removed.
@@ -65,7 +66,7 @@ pub(super) fn some(docker: Docker, known: KnownServices, asked: Vec<String>) -> 
     })
 }
 
-pub(super) fn running(docker: Docker, of: Option<Vec<String>>) -> PendingCall {
+pub(super) fn running(docker: Docker, of: Option<Vec<ServiceId>>) -> PendingCall {
     Box::pin(async move {
         let which = of.as_deref().map_or(TaskFilter::Running, TaskFilter::RunningOf);
         let tasks = docker.list_tasks(which).await?;
@@ -73,18 +74,18 @@ pub(super) fn running(docker: Docker, of: Option<Vec<String>>) -> PendingCall {
     })
 }
 
-pub(super) fn on_node(docker: Docker, node: String) -> PendingCall {
+pub(super) fn on_node(docker: Docker, node: NodeId) -> PendingCall {
     Box::pin(async move { Ok(CallResult::OnNode(docker.tasks(TaskFilter::On(&node)).await?)) })
 }
 
-pub(super) fn node_in_view(docker: Docker, node: String) -> PendingCall {
+pub(super) fn node_in_view(docker: Docker, node: NodeId) -> PendingCall {
     Box::pin(async move {
         let tasks = docker.tasks(TaskFilter::On(&node)).await?;
         Ok(CallResult::NodeInView { node, tasks })
     })
 }
 
-pub(super) fn histories(docker: Docker, ids: Vec<String>) -> PendingCall {
+pub(super) fn histories(docker: Docker, ids: Vec<ServiceId>) -> PendingCall {
     Box::pin(async move { Ok(CallResult::Histories(histories_of(&docker, &ids).await?.into_iter().collect())) })
 }
 

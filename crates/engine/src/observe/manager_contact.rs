@@ -6,6 +6,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::docker::{ApiListing, Docker, DockerError};
+use pinnace_core::id::NodeId;
 use pinnace_core::swarm::Node;
 use pinnace_core::world::{CallHealth, CutOff};
 
@@ -18,14 +19,14 @@ pub(super) struct ManagerContact {
     /// The state of the leader in the newest list of nodes.
     pub(super) cut_off: Option<CutOff>,
     /// The node id of the connected engine.
-    pub(super) engine: String,
+    pub(super) engine: NodeId,
     /// The node id of the leader, if there are other managers.
-    leader: Option<String>,
+    leader: Option<NodeId>,
 }
 
 impl ManagerContact {
     pub(super) fn new(docker: &Docker) -> Self {
-        Self { health: docker.call_health(), cut_off: None, engine: String::new(), leader: None }
+        Self { health: docker.call_health(), cut_off: None, engine: NodeId::default(), leader: None }
     }
 
     pub(super) fn learn(&mut self, nodes: &[Node]) {

@@ -18,6 +18,7 @@ use self::task_poll_selector::TaskPollSelector;
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
 use crate::journal::{Journal, is_given_up};
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::local_log;
 use pinnace_core::journal::{ChangeSlot, SlotContent};
 use pinnace_core::sanitize::clean;
@@ -42,9 +43,9 @@ pub struct OperatorAttention {
     /// True while the operator is active.
     pub at_keys: bool,
     /// The services whose task histories are needed, by id.
-    pub in_view: BTreeSet<String>,
+    pub in_view: BTreeSet<ServiceId>,
     /// The node of which all tasks are needed, by id.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     /// The number of orders so far to read everything again; a new one also ends the wait before the next
     /// attempt to connect.
     pub ask: u64,
@@ -149,7 +150,7 @@ pub async fn snapshot(
         (nodes?, services?);
     let mut memory = TaskPollSelector::default();
     let bad_nodes = memory.nodes(&nodes);
-    let mut histories: BTreeSet<String> =
+    let mut histories: BTreeSet<ServiceId> =
         services.iter().filter(|service| wanted(service)).map(|service| service.id.clone()).collect();
     histories.extend(memory.services(&services));
     let mut seen = vec![Observation::Link(ConnectionState::Live)];
@@ -176,7 +177,7 @@ pub async fn snapshot(
         histories.extend(memory.running(None, &tasks));
         seen.push(Observation::Running { of: None, tasks });
     }
-    let histories: Vec<String> = histories.into_iter().collect();
+    let histories: Vec<ServiceId> = histories.into_iter().collect();
     let histories = histories_of(docker, &histories).await?;
     seen.extend(histories.into_iter().map(|(service, tasks)| Observation::Tasks { service, tasks }));
     seen.push(Observation::Calls(docker.call_health().borrow().clone()));
@@ -184,9 +185,9 @@ pub async fn snapshot(
 }
 
 /// Returns the services whose tasks a node in trouble last reported as running.
-fn left_running(tasks: &[Task]) -> Vec<String> {
+fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
     let running = tasks.iter().filter(|task| task.state == TaskState::Running);
-    running.map(|task| task.service.to_string()).collect()
+    running.map(|task| task.service.clone()).collect()
 }
 
 /// Returns the observation that the journal's slots cannot be read.
@@ -214,14 +215,17 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
         extra: labels.extra.into_iter().map(clean_all).collect(),
         ..labels
     };
-    ChangeSlot { change: clean(&slot.change), labels, ..slot }
+    ChangeSlot { change: clean(&slot.change).into(), labels, ..slot }
 }
 
 /// Reads task histories by service. A missing service has none, and does not affect those of the others.
 ///
 /// # Errors
 /// Fails if they cannot be read.
-pub(crate) async fn histories_of(docker: &Docker, ids: &[String]) -> Result<BTreeMap<String, Vec<Task>>, DockerError> {
+pub(crate) async fn histories_of(
+    docker: &Docker,
+    ids: &[ServiceId],
+) -> Result<BTreeMap<ServiceId, Vec<Task>>, DockerError> {
     let mut by_service = BTreeMap::new();
     for slice in ids.chunks(SLICE) {
         by_service.extend(slice_of_histories(docker, slice).await?);
@@ -229,13 +233,13 @@ pub(crate) async fn histories_of(docker: &Docker, ids: &[String]) -> Result<BTre
     Ok(by_service)
 }
 
-async fn slice_of_histories(docker: &Docker, ids: &[String]) -> Result<BTreeMap<String, Vec<Task>>, DockerError> {
-    let mut by_service: BTreeMap<String, Vec<Task>> = BTreeMap::new();
+async fn slice_of_histories(docker: &Docker, ids: &[ServiceId]) -> Result<BTreeMap<ServiceId, Vec<Task>>, DockerError> {
+    let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
     match docker.tasks(TaskFilter::History(ids)).await {
         Ok(tasks) => {
             by_service.extend(ids.iter().map(|id| (id.clone(), Vec::new())));
             for task in tasks {
-                by_service.entry(task.service.to_string()).or_default().push(task);
+                by_service.entry(task.service.clone()).or_default().push(task);
             }
         }
         // The engine looks up every service of the filter, and fails for all if one is missing.
@@ -255,7 +259,7 @@ async fn slice_of_histories(docker: &Docker, ids: &[String]) -> Result<BTreeMap<
 
 /// Returns what a list of all services shows, by their ids and those that changed. A later one comes in parts if it is long: while
 /// thousands of services change, a key can be answered between two of them.
-fn listed(ids: BTreeSet<String>, mut changed: Vec<Service>, is_later: bool) -> Vec<Observation> {
+fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -> Vec<Observation> {
     if !is_later {
         return vec![Observation::Services(changed)];
     }
@@ -490,7 +494,7 @@ mod tests {
         watched.attention.send_modify(|attention| attention.node = Some("abc".into()));
         millis(100).await;
         assert_eq!(on_node(&server.calls()), 1, "at once");
-        assert!(watched.seen().iter().any(|one| matches!(one, Observation::OnNode { node, .. } if node == "abc")));
+        assert!(watched.seen().iter().any(|one| matches!(one, Observation::OnNode { node, .. } if *node == "abc")));
         sleep(Duration::from_secs(60)).await;
         assert_eq!(on_node(&server.calls()), 12);
         watched.attention.send_modify(|attention| attention.node = None);
@@ -641,7 +645,7 @@ mod tests {
             _ => Reply::told(200, r#"[{"ID":"t","ServiceID":"b"}]"#),
         });
         let histories = histories_of(&server.docker(true), &["a".into(), "b".into()]).await.unwrap();
-        assert_eq!(histories.keys().collect::<Vec<_>>(), ["b"]);
+        assert_eq!(histories.keys().map(ServiceId::as_str).collect::<Vec<_>>(), ["b"]);
     }
 
     #[test]

@@ -16,6 +16,7 @@ use super::{OperatorAttention, SLICE, SessionEnd, left_running, listed, unreadab
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList};
 use crate::journal::Journal;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::SLOT;
 use pinnace_core::world::{ApiList, ConnectionState, Observation};
 
@@ -33,10 +34,10 @@ const IDLE: Duration = Duration::from_secs(60);
 struct QueuedReads {
     /// The kinds of complete lists to read.
     whole: BTreeSet<CallKind>,
-    some: BTreeSet<String>,
+    some: BTreeSet<ServiceId>,
     slot: BTreeSet<String>,
-    on_nodes: BTreeSet<String>,
-    histories: BTreeSet<String>,
+    on_nodes: BTreeSet<NodeId>,
+    histories: BTreeSet<ServiceId>,
 }
 
 pub(super) struct Session<'a, F> {
@@ -58,7 +59,7 @@ pub(super) struct Session<'a, F> {
     painted: (bool, bool),
     ask: u64,
     /// The node of which all tasks are read, by id.
-    node: Option<String>,
+    node: Option<NodeId>,
     /// Set from an order to read everything again until the services are read for it.
     is_asked: bool,
     /// Set while the services are read for such an order.
@@ -223,10 +224,10 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         for event in std::mem::take(&mut self.events) {
             match (event.kind.as_str(), event.action.as_str()) {
                 ("service", "remove") => {
-                    self.due.some.remove(&event.id);
-                    gone.push(event.id);
+                    self.due.some.remove(event.id.as_str());
+                    gone.push(event.id.into());
                 }
-                ("service", _) => drop(self.due.some.insert(event.id)),
+                ("service", _) => drop(self.due.some.insert(event.id.into())),
                 ("node", _) => drop(self.due.whole.insert(CallKind::Nodes)),
                 ("config", "remove") if event.name.starts_with(SLOT) => {
                     self.due.slot.remove(&event.id);
@@ -393,6 +394,6 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
 }
 
 /// Takes up to `most` entries out of a set.
-fn some_of(set: &mut BTreeSet<String>, most: usize) -> Vec<String> {
+fn some_of(set: &mut BTreeSet<ServiceId>, most: usize) -> Vec<ServiceId> {
     std::iter::from_fn(|| set.pop_first()).take(most).collect()
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::SLICE;
 use crate::docker::KnownServices;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
 use pinnace_core::time::Time;
 
@@ -45,22 +46,22 @@ struct TrackedService {
 /// The memory of an observer.
 #[derive(Debug, Default)]
 pub(super) struct TaskPollSelector {
-    services: BTreeMap<String, TrackedService>,
-    bad_nodes: BTreeSet<String>,
+    services: BTreeMap<ServiceId, TrackedService>,
+    bad_nodes: BTreeSet<NodeId>,
     /// The services with tasks that are to stop on a node that does not respond: they stop when it comes back.
-    cut_off: BTreeSet<String>,
+    cut_off: BTreeSet<ServiceId>,
     /// Set while a node is not ready, or a manager not reachable: no event tells when a manager is reachable again.
     pub(super) has_lost_node: bool,
     /// The nodes that take tasks.
     open_nodes: Vec<Node>,
     /// The services that were read before.
     pub(super) known: KnownServices,
-    in_view: BTreeSet<String>,
+    in_view: BTreeSet<ServiceId>,
     cursor: usize,
     /// The last service whose turn it was, of those in view and of the others.
-    last_turns: [String; 2],
+    last_turns: [ServiceId; 2],
     /// The tasks that could not be read in each slice of the services, by its first and last id.
-    unreadable: BTreeMap<(String, String), usize>,
+    unreadable: BTreeMap<(ServiceId, ServiceId), usize>,
 }
 
 /// Returns whether a job may still have tasks to run. No list of running tasks has them, because they should complete.
@@ -91,14 +92,14 @@ fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
 
 impl TaskPollSelector {
     /// Forgets all other services.
-    pub(super) fn keep_only(&mut self, ids: &BTreeSet<String>) {
+    pub(super) fn keep_only(&mut self, ids: &BTreeSet<ServiceId>) {
         self.known.keep_only(ids);
         self.services.retain(|id, _| ids.contains(id));
         self.cut_off.retain(|id| ids.contains(id));
     }
 
     /// Records services that are new or have changed; returns those whose task history is needed.
-    pub(super) fn services(&mut self, services: &[Service]) -> Vec<String> {
+    pub(super) fn services(&mut self, services: &[Service]) -> Vec<ServiceId> {
         let mut wanted = Vec::new();
         for service in services {
             let trouble = is_trouble(service, &self.open_nodes);
@@ -120,13 +121,13 @@ impl TaskPollSelector {
     }
 
     /// Forgets services that no longer exist.
-    pub(super) fn gone(&mut self, ids: &[String]) {
+    pub(super) fn gone(&mut self, ids: &[ServiceId]) {
         self.known.forget(ids);
         self.services.retain(|id, _| !ids.contains(id));
     }
 
     /// Records how many running tasks could not be read, of these services or of all; returns their number over all.
-    pub(super) fn unreadable_tasks(&mut self, of: Option<&[String]>, count: usize) -> usize {
+    pub(super) fn unreadable_tasks(&mut self, of: Option<&[ServiceId]>, count: usize) -> usize {
         let ends = of.and_then(|of| Some((of.iter().min()?.clone(), of.iter().max()?.clone())));
         match ends {
             // Slices are ranges of ids, whose ends move with the services.
@@ -134,14 +135,14 @@ impl TaskPollSelector {
                 self.unreadable.retain(|(from, to), _| *to < first || *from > last);
                 self.unreadable.insert((first, last), count);
             }
-            None => self.unreadable = [((String::new(), String::new()), count)].into(),
+            None => self.unreadable = [((ServiceId::default(), ServiceId::default()), count)].into(),
         }
         self.unreadable.values().sum()
     }
 
     /// Records all nodes; returns those that are newly in trouble.
-    pub(super) fn nodes(&mut self, nodes: &[Node]) -> Vec<String> {
-        let bad: BTreeSet<String> =
+    pub(super) fn nodes(&mut self, nodes: &[Node]) -> Vec<NodeId> {
+        let bad: BTreeSet<NodeId> =
             nodes.iter().filter(|node| node.state != NodeState::Ready).map(|node| node.id.clone()).collect();
         let open_nodes = nodes.iter().filter(|node| node.takes_tasks()).cloned().collect();
         if open_nodes != self.open_nodes {
@@ -168,12 +169,12 @@ impl TaskPollSelector {
     /// trouble; or have a task younger than the service's last change, which means that another task ended
     /// without a change. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
     /// cost the managers more the larger it is.
-    pub(super) fn running(&mut self, of: Option<&[String]>, tasks: &[Task]) -> Vec<String> {
-        let mut by_service: BTreeMap<&str, Vec<&Task>> = BTreeMap::new();
+    pub(super) fn running(&mut self, of: Option<&[ServiceId]>, tasks: &[Task]) -> Vec<ServiceId> {
+        let mut by_service: BTreeMap<&ServiceId, Vec<&Task>> = BTreeMap::new();
         if let Some(of) = of {
-            by_service.extend(of.iter().map(|id| (id.as_str(), Vec::new())));
+            by_service.extend(of.iter().map(|id| (id, Vec::new())));
         } else {
-            by_service.extend(self.services.keys().map(|id| (id.as_str(), Vec::new())));
+            by_service.extend(self.services.keys().map(|id| (id, Vec::new())));
         }
         for task in tasks {
             by_service.entry(&task.service).or_default().push(task);
@@ -212,7 +213,7 @@ impl TaskPollSelector {
             }
         }
         // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
-        let moves = |id: &String, noted: &TrackedService| {
+        let moves = |id: &ServiceId, noted: &TrackedService| {
             let is_rolling = noted.rollout.as_ref().is_some_and(UpdateState::is_in_progress);
             noted.short || noted.is_stopping || (is_rolling && of.is_some() && self.in_view.contains(id))
         };
@@ -227,7 +228,7 @@ impl TaskPollSelector {
 
     /// Takes the services whose histories to read next out of those that are due. Those in view come first: in an outage,
     /// thousands wait.
-    pub(super) fn next_histories(&self, due: &mut BTreeSet<String>) -> Vec<String> {
+    pub(super) fn next_histories(&self, due: &mut BTreeSet<ServiceId>) -> Vec<ServiceId> {
         let (mut next, mut slots, mut in_view) = (Vec::new(), 0, self.in_view.iter());
         while next.len() < SLICE
             && slots < MOST_SLOTS
@@ -240,7 +241,7 @@ impl TaskPollSelector {
     }
 
     /// Records the history of a service.
-    pub(super) fn history(&mut self, service: &str, tasks: &[Task]) {
+    pub(super) fn history(&mut self, service: &ServiceId, tasks: &[Task]) {
         // Nobody knows when a task stops on a node that does not respond.
         let responds = |task: &Task| task.node.as_ref().is_some_and(|node| !self.bad_nodes.contains(node));
         let stops = |task: &Task| task.desired == TaskState::Shutdown && task.state == TaskState::Running;
@@ -254,14 +255,14 @@ impl TaskPollSelector {
     }
 
     /// Records which services are in view; returns those that are new.
-    pub(super) fn view(&mut self, in_view: &BTreeSet<String>) -> Vec<String> {
+    pub(super) fn view(&mut self, in_view: &BTreeSet<ServiceId>) -> Vec<ServiceId> {
         let fresh = in_view.difference(&self.in_view).cloned().collect();
         self.in_view.clone_from(in_view);
         fresh
     }
 
     /// Returns the services whose running tasks to list next; none to list all tasks at once.
-    pub(super) fn slice(&mut self) -> Option<Vec<String>> {
+    pub(super) fn slice(&mut self) -> Option<Vec<ServiceId>> {
         if self.services.values().map(|noted| noted.tasks).sum::<u64>() <= MOST_TASKS {
             self.cursor = 0;
             return None;
@@ -281,7 +282,7 @@ impl TaskPollSelector {
 }
 
 /// Returns the services whose turn it is, of these, which are sorted by id. `last` is the last one whose turn it was.
-fn take_turn(mut waiting: Vec<(&String, &TrackedService)>, last: &mut String) -> Vec<String> {
+fn take_turn(mut waiting: Vec<(&ServiceId, &TrackedService)>, last: &mut ServiceId) -> Vec<ServiceId> {
     let next = waiting.partition_point(|(id, _)| **id <= *last);
     waiting.rotate_left(next);
     let (mut turn, mut slots) = (Vec::new(), 0_u64);
@@ -325,7 +326,7 @@ mod tests {
         ill.running = Some(1);
         assert_eq!(notes.services(std::slice::from_ref(&ill)), ["ill-id"]);
         assert!(notes.services(&[ill]).is_empty());
-        assert_eq!(notes.view(&BTreeSet::from(["well-id".to_owned()])), ["well-id"]);
+        assert_eq!(notes.view(&BTreeSet::from(["well-id".into()])), ["well-id"]);
         let moved = Service { index: 11, ..well };
         assert_eq!(notes.services(&[moved]), ["well-id"]);
     }
@@ -360,13 +361,13 @@ mod tests {
         let mut notes = TaskPollSelector::default();
         let short = |nth| Service { running: Some(0), ..sample::service(&format!("s{nth:03}"), "i:1") };
         assert_eq!(notes.services(&(0..250).map(short).collect::<Vec<_>>()).len(), 250, "all of them once");
-        notes.view(&BTreeSet::from(["s007-id".to_owned()]));
+        notes.view(&BTreeSet::from(["s007-id".into()]));
         let mut read = BTreeMap::<String, usize>::new();
         for _ in 0..5 {
             let wanted = notes.running(None, &[]);
             assert_eq!(wanted.len(), 1 + TURN_SERVICES);
             for id in wanted {
-                *read.entry(id).or_default() += 1;
+                *read.entry(id.to_string()).or_default() += 1;
             }
         }
         assert_eq!(read.remove("s007-id"), Some(5));
@@ -386,7 +387,7 @@ mod tests {
             let wanted = notes.running(slice.as_deref(), &[]);
             assert_eq!(wanted.len(), 20);
             for id in wanted {
-                *read.entry(id).or_default() += 1;
+                *read.entry(id.to_string()).or_default() += 1;
             }
         }
         assert_eq!(read.len(), 100, "{read:?}");
@@ -440,7 +441,7 @@ mod tests {
 
     #[test]
     fn tasks_that_cannot_be_read_are_counted_over_all_slices() {
-        let of = |ids: &[&str]| ids.iter().map(|id| (*id).to_owned()).collect::<Vec<_>>();
+        let of = |ids: &[&str]| ids.iter().map(|id| (*id).into()).collect::<Vec<_>>();
         let mut notes = TaskPollSelector::default();
         assert_eq!(notes.unreadable_tasks(None, 3), 3);
         let mut notes = TaskPollSelector::default();
@@ -485,9 +486,9 @@ mod tests {
             Service { update: update(UpdateState::Updating), ..named("updating-out-of-view") },
             Service { update: update(UpdateState::RollbackCompleted), ..named("rolled-back") },
         ]);
-        notes.view(&["healthy-id", "updating-id", "rolled-back-id"].map(str::to_owned).into());
+        notes.view(&["healthy-id", "updating-id", "rolled-back-id"].map(ServiceId::from).into());
         let task = sample::task("t1", &listed, "a", TaskState::Running, 3600);
-        notes.history("stopping-id", &[Task { desired: TaskState::Shutdown, ..task.clone() }]);
+        notes.history(&"stopping-id".into(), &[Task { desired: TaskState::Shutdown, ..task.clone() }]);
         assert_eq!(notes.running(Some(&[listed.id]), &[task]), ["updating-id", "short-id", "stopping-id"]);
     }
 
@@ -496,9 +497,9 @@ mod tests {
         let mut notes = TaskPollSelector::default();
         let failing =
             |at| Service { running: Some(0), desired: Some(10), ..sample::service(&format!("s{at:03}"), "i:1") };
-        let mut due: BTreeSet<String> =
+        let mut due: BTreeSet<ServiceId> =
             notes.services(&(0..500).map(failing).collect::<Vec<_>>()).into_iter().collect();
-        notes.view(&BTreeSet::from(["healthy-id".to_owned(), "s499-id".to_owned()]));
+        notes.view(&BTreeSet::from(["healthy-id".into(), "s499-id".into()]));
         let next = notes.next_histories(&mut due);
         assert_eq!(next[..2], ["s499-id", "s000-id"]);
         assert_eq!((next.len(), due.len()), (40, 460));

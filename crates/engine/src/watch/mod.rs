@@ -20,6 +20,7 @@ use crate::fact_lookup::Answer;
 use crate::identity;
 use crate::journal::LocalLogError;
 use crate::observe::{OperatorAttention, observe};
+use pinnace_core::id::ServiceId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
 use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
 use pinnace_core::plan::ChangeRecord;
@@ -205,15 +206,15 @@ async fn log_deploys(cluster: &Cluster, records: Vec<ChangeRecord>) -> Result<()
 }
 
 fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, now: Time) -> Vec<LocalEvent> {
-    let mut known: BTreeMap<String, ExternalDeploy> = BTreeMap::new();
+    let mut known: BTreeMap<ServiceId, ExternalDeploy> = BTreeMap::new();
     for seen in sightings(events).into_values().flatten() {
         if known.get(&seen.service_id).is_none_or(|older| older.at <= seen.at) {
             known.insert(seen.service_id.clone(), seen);
         }
     }
     let fresh = records.into_iter().filter_map(|mut record| {
-        let image = |service: &str| known.get(service).map(|seen| seen.places.image.as_str());
-        record.plan.units.retain(|unit| image(&unit.service_id) != Some(&unit.to.image));
+        let image = |service: &ServiceId| known.get(service).map(|seen| seen.places.image.as_str());
+        record.plan.units.retain(|step| step.image().is_none_or(|step| image(&step.service) != Some(&step.to.image)));
         if record.plan.units.is_empty() {
             return None;
         }

@@ -2,6 +2,7 @@
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind as Happened, OperatorCommand};
 use pinnace_core::finding::Severity;
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::PlanKind;
 use pinnace_core::sanitize::clean;
@@ -10,14 +11,14 @@ use pinnace_core::swarm::GroupKey;
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, add_to_details, attention, group_queue};
 use crate::model::Model;
-use crate::model::changes::{ChangeId, ChangeStage, LocalChange, StopRequest, find, target};
+use crate::model::changes::{ChangeKey, ChangeStage, LocalChange, StopRequest, find};
 use crate::model::clusters::{ClusterId, at_work};
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, TextDialog};
 use crate::screens::change::{shown, unit_text};
 
 /// Records that a requested change started.
-pub(crate) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &str) {
+pub(crate) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
     let Some(one) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();
     let Some(local) = one.local_changes.iter_mut().rev().find(starting) else { return };
@@ -39,8 +40,8 @@ pub(crate) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &s
 }
 
 /// Records that this console is done with a change, with any outcome.
-pub(crate) fn finished(state: &mut State, cluster: ClusterId, change: &str, text: &str) {
-    let id = ChangeId::Change(change.to_owned());
+pub(crate) fn finished(state: &mut State, cluster: ClusterId, change: &ChangeId, text: &str) {
+    let id = ChangeKey::Change(change.to_owned());
     let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
     local.stage = ChangeStage::Over { change: change.to_owned(), text: clean(text) };
     // If the change has an outcome, `take` already reported it, before the change's log was complete.
@@ -50,12 +51,12 @@ pub(crate) fn finished(state: &mut State, cluster: ClusterId, change: &str, text
     }
 }
 
-fn is_on_screen(state: &State, id: &ChangeId) -> bool {
+fn is_on_screen(state: &State, id: &ChangeKey) -> bool {
     matches!(state.screens.last(), Some(OpenScreen::Change(screen)) if screen.id == *id)
 }
 
 /// Reports the end of a change that is not on the screen.
-fn over(state: &mut State, id: &ChangeId, group: &str, text: &str) {
+fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
     if !is_on_screen(state, id) {
         state.model.say(Severity::Info, format!("the change of {group} ended: {}", clean(text)), "");
     }
@@ -65,11 +66,11 @@ fn over(state: &mut State, id: &ChangeId, group: &str, text: &str) {
 pub(crate) fn take(
     state: &mut State,
     cluster: ClusterId,
-    change: &str,
+    change: &ChangeId,
     event: &ChangeEvent,
     effects: &mut Vec<Effect>,
 ) {
-    let id = ChangeId::Change(change.to_owned());
+    let id = ChangeKey::Change(change.to_owned());
     let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
     let asked = local.progress.asking.is_some();
     local.apply(event);
@@ -107,7 +108,7 @@ pub(crate) fn at_work_told(state: &State) -> Option<String> {
     let mut open = at_work(&state.model);
     let Some((cluster, first)) = open.next() else { return group_queue::left_by_quitting(state) };
     let more = open.count();
-    let text = format!("{}: {}", state.model.name_of(cluster, &first.plan.group), target(&first.plan));
+    let text = format!("{}: {}", state.model.name_of(cluster, &first.plan.group), first.plan.aim());
     Some(if more == 0 { text } else { format!("{text}, and {more} more") })
 }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::check;
+use pinnace_core::id::NodeId;
 use pinnace_core::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::swarm::Service;
@@ -160,7 +161,7 @@ fn shows(state: &State, cluster: ClusterId) -> bool {
 }
 
 /// Returns the id of the node whose screen is open, also under other screens, or whose details are shown.
-fn node_in_view(state: &State) -> Option<String> {
+fn node_in_view(state: &State) -> Option<NodeId> {
     let of_screen = state.screens.iter().rev().find_map(|screen| match screen {
         OpenScreen::Node(screen) if screen.watched.cluster == state.model.active => Some(&screen.watched),
         _ => None,

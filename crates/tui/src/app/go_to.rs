@@ -1,6 +1,7 @@
 //! The actions of the palette: moving in its list, and going to the chosen entry.
 
 use pinnace_core::finding::Severity;
+use pinnace_core::id::ServiceId;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
 
@@ -8,7 +9,7 @@ use crate::action::Action;
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, try_run};
 use crate::dialogs::palette::{Palette, PaletteTarget, entries};
-use crate::model::changes::ChangeId;
+use crate::model::changes::ChangeKey;
 use crate::model::clusters::ClusterId;
 use crate::motion;
 use crate::msg::Effect;
@@ -69,7 +70,7 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
                 state.push(OpenScreen::History(HistoryState::at_change(state.model.active, id)));
             } else {
                 let cluster = state.model.active;
-                stack::open(state, Destination::Change { cluster, group, id: ChangeId::Change(id) }, effects);
+                stack::open(state, Destination::Change { cluster, group, id: ChangeKey::Change(id) }, effects);
             }
             true
         }
@@ -84,7 +85,7 @@ fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bo
     }
 }
 
-fn open_service(state: &mut State, id: &str, effects: &mut Vec<Effect>) -> bool {
+fn open_service(state: &mut State, id: &ServiceId, effects: &mut Vec<Effect>) -> bool {
     let Some(service) = state.model.world().services.get(id) else { return false };
     let (name, group) = (clean(&service.name), GroupKey::of(service));
 

@@ -7,6 +7,7 @@ use pinnace_core::admission::{Admitted, Freshness};
 use pinnace_core::change::{ExecutionPolicy, Progress, Question};
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
+use pinnace_core::plan::Target;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
@@ -15,7 +16,7 @@ use pinnace_core::world::ConnectionState;
 use crate::app::State;
 use crate::app::stack::OpenScreen;
 use crate::model::Model;
-use crate::model::changes::{ChangeId, ChangeStage, LocalChange, PauseMode, StopRequest};
+use crate::model::changes::{ChangeKey, ChangeStage, LocalChange, PauseMode, StopRequest};
 use crate::model::clusters::{ClusterId, at_work};
 use crate::msg::Effect;
 use crate::screens::change::{ChangeScreenState, shown};
@@ -149,10 +150,13 @@ fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut
     }
     let marks = &mut state.fleet.list_mut(cluster, state.model.active).marks;
     for unit in &plan.units {
-        marks.services.remove(&unit.service_id);
-        marks.nodes.remove(&unit.service_id);
+        match unit.target() {
+            Target::Service(id) => drop(marks.services.remove(id)),
+            Target::Node(id) => drop(marks.nodes.remove(id)),
+            Target::Nothing => {}
+        }
     }
-    let (group, id) = (plan.group.clone(), ChangeId::Plan(plan.id.clone()));
+    let (group, id) = (plan.group.clone(), ChangeKey::Plan(plan.id.clone()));
     effects.push(Effect::Execute { cluster, admitted, mode });
     OpenScreen::Change(ChangeScreenState::new(cluster, group, id))
 }

@@ -36,7 +36,7 @@ pub(crate) fn list(nodes: &[&Node]) -> (PickerState, String) {
 /// them, any other action needs one that is not so yet.
 pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
     if action == NodeAction::Remove {
-        let refused = nodes.iter().find_map(|node| Some((node, removal_obstacle(node)?.0)));
+        let refused = nodes.iter().find_map(|node| Some((node, removal_obstacle(node)?.why)));
         let is_one = nodes.len() == 1;
         return refused.map(|(node, why)| if is_one { why } else { format!("{}: {why}", clean(&node.hostname)) });
     }

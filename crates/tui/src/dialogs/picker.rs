@@ -1,6 +1,7 @@
 //! Lists that are filtered by typing: themes, and actions on a node.
 
 use pinnace_core::fuzzy::Fuzzy;
+use pinnace_core::id::NodeId;
 use pinnace_core::plan::NodeAction;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -44,7 +45,7 @@ pub enum PickerChoice {
     /// Uses the theme of this name.
     Theme(String),
     /// Plans an action on the nodes with these ids.
-    Nodes(Vec<String>, NodeAction),
+    Nodes(Vec<NodeId>, NodeAction),
 }
 
 impl PickerState {

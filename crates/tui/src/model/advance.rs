@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pinnace_core::change::{Progress, UnitProgress, UnitStep};
 use pinnace_core::journal::{Direction, UnitState};
-use pinnace_core::plan::{Plan, Unit, UnitAction, UnitObject};
+use pinnace_core::plan::{Plan, Step, UnitAction};
 use pinnace_core::time::Time;
 
 /// The share of a change that is complete, in thousandths.
@@ -50,19 +50,19 @@ fn is_over(unit: &UnitProgress) -> bool {
 
 /// Returns how many of a unit's new tasks run, and how many it needs; 0 of 0 for a change that replaces none, and for a unit
 /// that failed or is rolled back.
-fn tasks(planned: &Unit, unit: &UnitProgress) -> (u64, u64) {
+fn tasks(planned: &Step, unit: &UnitProgress) -> (u64, u64) {
     let is_forward =
         unit.direction == Direction::Forward && !matches!(unit.state, UnitState::Failed | UnitState::Superseded);
     if !is_forward {
         return (0, 0);
     }
-    if planned.object == UnitObject::Node {
+    if planned.node().is_some() {
         return moved_tasks(planned, unit);
     }
     let all = planned.effect.restarts + planned.effect.starts;
     let running = unit.tasks.iter().filter(|task| task.fresh && task.state == "running").count();
     // Tasks that already ran the image stay, and are not replaced. Of a scaled service only the added tasks are new.
-    let stays = if planned.edits_image() { planned.effect.stays } else { 0 };
+    let stays = if planned.image().is_some() { planned.effect.stays } else { 0 };
     let running = u64::try_from(running).unwrap_or(0).saturating_sub(stays);
     let running = if is_over(unit) { all } else { running };
     (running.min(all), all)
@@ -70,8 +70,8 @@ fn tasks(planned: &Unit, unit: &UnitProgress) -> (u64, u64) {
 
 /// Returns how many of a drained node's tasks run elsewhere, and how many have to. The unit lists those that still stop there, and
 /// the new ones that do not run yet.
-fn moved_tasks(planned: &Unit, unit: &UnitProgress) -> (u64, u64) {
-    let all = planned.tasks.iter().filter(|task| task.has_to_move()).count() as u64;
+fn moved_tasks(planned: &Step, unit: &UnitProgress) -> (u64, u64) {
+    let all = planned.forecast().iter().filter(|task| task.has_to_move()).count() as u64;
     let (missing, stopping): (Vec<_>, Vec<_>) = unit.tasks.iter().partition(|task| task.fresh);
     let is_settling = matches!(unit.phases.last(), Some((UnitStep::Settle, _)));
     let moved = match (is_over(unit) || is_settling, unit.tasks.is_empty() || !stopping.is_empty()) {

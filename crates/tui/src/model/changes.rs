@@ -3,10 +3,10 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEvent, Progress, image_at};
+use pinnace_core::change::{ChangeEvent, Progress};
+use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::logs::LogEntry;
-use pinnace_core::plan::{Plan, Unit, UnitObject};
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::{ImageStep, Plan, Step};
 use pinnace_core::time::Time;
 
 use crate::model::advance::ChangeAdvance;
@@ -27,7 +27,7 @@ pub struct LocalChange {
     /// Set if the plan was not made from the draft of the group's pins, which then stays.
     pub keeps_draft: bool,
     /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
-    pub troubled_before: Option<BTreeSet<String>>,
+    pub troubled_before: Option<BTreeSet<ServiceId>>,
     /// The groups that were to follow this change and did not, with the reason.
     pub not_applied: Option<String>,
 }
@@ -55,7 +55,7 @@ impl LocalChange {
     }
 
     /// Returns the change's id in the journal, once it has one.
-    pub fn change(&self) -> Option<&str> {
+    pub fn change(&self) -> Option<&ChangeId> {
         match &self.stage {
             ChangeStage::Claiming | ChangeStage::Refused { .. } => None,
             ChangeStage::TakingOver { change }
@@ -65,10 +65,10 @@ impl LocalChange {
     }
 
     /// Returns whether `id` identifies this change.
-    pub fn is(&self, id: &ChangeId) -> bool {
+    pub fn is(&self, id: &ChangeKey) -> bool {
         match id {
-            ChangeId::Plan(plan) => self.change().is_none() && self.plan.id == *plan,
-            ChangeId::Change(change) => self.change() == Some(change),
+            ChangeKey::Plan(plan) => self.change().is_none() && self.plan.id == *plan,
+            ChangeKey::Change(change) => self.change() == Some(change),
         }
     }
 
@@ -91,7 +91,7 @@ pub enum ChangeStage {
     /// An unfinished change that this console is about to take over.
     TakingOver {
         /// The change's id in the journal.
-        change: String,
+        change: ChangeId,
     },
     /// A change that did not start: nothing was posted to the engine, and it has no id.
     Refused {
@@ -103,14 +103,14 @@ pub enum ChangeStage {
     /// A change that is running in this console.
     Running {
         /// The change's id in the journal.
-        change: String,
+        change: ChangeId,
         /// The stop that the operator requested.
         stop: StopRequest,
     },
     /// A change that ended, or that this console gave up.
     Over {
         /// The change's id in the journal.
-        change: String,
+        change: ChangeId,
         /// The outcome in one line.
         text: String,
     },
@@ -129,44 +129,22 @@ pub enum StopRequest {
 
 /// The identity of the change on a screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ChangeId {
+pub enum ChangeKey {
     /// The plan's id, until the change has an id.
     Plan(String),
     /// The change's id in the journal.
-    Change(String),
+    Change(ChangeId),
 }
 
 /// Finds the newest change of this console with this identity.
-pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeId) -> Option<&'a LocalChange> {
+pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalChange> {
     changes.iter().rev().find(|change| change.is(id))
-}
-
-/// Returns what a unit changes, before and after, in full: its image or another value.
-pub(crate) fn in_full(unit: &Unit) -> (String, String) {
-    unit.value_edit().unwrap_or_else(|| (clean(&unit.from.image), clean(&unit.to.image)))
 }
 
 /// Returns whether what a unit changes needs little room, so that more of its name can be shown: a value, or an image that
 /// stays.
-pub(crate) fn has_short_edit(unit: &Unit) -> bool {
-    unit.value_edit().is_some() || unit.from.image == unit.to.image
-}
-
-/// Describes the target images of a plan in a few words.
-pub fn target(plan: &Plan) -> String {
-    let mut active = plan.active().map(|(_, unit)| unit);
-    let Some(first) = active.next() else { return "pins only".to_owned() };
-    if first.object == UnitObject::Node {
-        return plan.describe_nodes();
-    }
-    if let Some((_, to)) = first.value_edit() {
-        let others = active.count();
-        let more = if others == 0 { String::new() } else { format!(" and {others} more") };
-        return format!("{} to {to}{more}", clean(&first.member));
-    }
-    let same = active.all(|unit| unit.to.image == first.to.image);
-    let more = if same { "" } else { " and others" };
-    format!("{}{}{more}", plan.image_verb(), image_at(&first.to.image))
+pub(crate) fn has_short_edit(unit: &Step) -> bool {
+    unit.image().is_none_or(ImageStep::keeps_image)
 }
 
 /// The choice to pause a change after each unit.
@@ -201,16 +179,16 @@ const MOST: usize = 20;
 /// The logs that were read of failed tasks, with the change of each, the newest last. The engine deletes old tasks, and their
 /// logs with them.
 #[derive(Clone, Debug, Default)]
-pub struct FailedTaskLogs(VecDeque<(ChangeId, FailedTaskLog)>);
+pub struct FailedTaskLogs(VecDeque<(ChangeKey, FailedTaskLog)>);
 
 impl FailedTaskLogs {
-    pub(crate) fn keep(&mut self, change: &ChangeId, log: &FailedTaskLog) {
+    pub(crate) fn keep(&mut self, change: &ChangeKey, log: &FailedTaskLog) {
         self.0.retain(|(of, known)| of != change || known.unit != log.unit);
         self.0.push_back((change.clone(), log.clone()));
         self.0.drain(..self.0.len().saturating_sub(MOST));
     }
 
-    pub(crate) fn find(&self, change: &ChangeId, unit: usize) -> Option<&FailedTaskLog> {
+    pub(crate) fn find(&self, change: &ChangeKey, unit: usize) -> Option<&FailedTaskLog> {
         self.0.iter().find(|(of, log)| of == change && log.unit == unit).map(|(_, log)| log)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
 use pinnace_core::plan::plural;
 use pinnace_core::recording::Recorder;
@@ -14,7 +15,7 @@ use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
-use crate::model::changes::{ChangeId, ChangeStage, FailedTaskLogs, LocalChange};
+use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
 
 /// The id of a cluster. It is assigned at the start and does not change while the console runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -143,7 +144,7 @@ pub struct ClusterState {
     pub is_wanted: bool,
     /// By their ids, the services that do not run the image of their pin, with the image that it demands. The footer needs it for
     /// each frame, so it is worked out with the rows of the cluster.
-    pub drifted: BTreeMap<String, String>,
+    pub drifted: BTreeMap<ServiceId, String>,
 }
 
 impl ClusterState {
@@ -217,7 +218,7 @@ impl ClusterState {
     }
 
     /// Returns the newest change of this console with this id.
-    pub(crate) fn local_change(&mut self, id: &ChangeId) -> Option<&mut LocalChange> {
+    pub(crate) fn local_change(&mut self, id: &ChangeKey) -> Option<&mut LocalChange> {
         self.local_changes.iter_mut().rev().find(|local| local.is(id))
     }
 }
@@ -243,14 +244,14 @@ fn is_old(facts: &Facts, image: &str, now: Time) -> bool {
 }
 
 /// Returns the open change of a group: the one that this console runs, else an unfinished one in the journal.
-pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<ChangeId> {
+pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<ChangeKey> {
     let mut newest_first = cluster.local_changes.iter().rev();
     if let Some(local) = newest_first.find(|local| local.plan.group == *group && local.is_at_work()) {
-        let id = local.change().map(|change| ChangeId::Change(change.to_owned()));
-        return Some(id.unwrap_or_else(|| ChangeId::Plan(local.plan.id.clone())));
+        let id = local.change().map(|change| ChangeKey::Change(change.to_owned()));
+        return Some(id.unwrap_or_else(|| ChangeKey::Plan(local.plan.id.clone())));
     }
     let entry = cluster.world.history(group).unfinished()?;
-    Some(ChangeId::Change(entry.slot.change.clone()))
+    Some(ChangeKey::Change(entry.slot.change.clone()))
 }
 
 /// Returns the changes that this console is starting or running, each with its cluster.

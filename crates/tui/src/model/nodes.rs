@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use pinnace_core::id::NodeId;
 use pinnace_core::node_report::{NodeReport, node_report};
 use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
 use pinnace_core::time::Time;
@@ -17,7 +18,7 @@ use crate::model::tasks::{is_bad, is_past};
 pub struct WatchedNode {
     pub cluster: ClusterId,
     /// The node's id.
-    pub node: String,
+    pub node: NodeId,
     /// The host name, kept so that it is known after the node is removed.
     pub name: String,
     /// The time since which it is looked at: tasks that were read before may be out of date.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use pinnace_core::history::{
     CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, undoes_rollback, way_back,
 };
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::{digest_of, short};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{GroupKey, Service};
@@ -35,7 +36,7 @@ pub struct RollbackTargetSummary {
 #[derive(Clone, Debug)]
 pub struct SelectedRollback {
     cluster: ClusterId,
-    service: String,
+    service: ServiceId,
     /// The time of the search.
     pub(crate) at: Time,
     /// The result of the search.

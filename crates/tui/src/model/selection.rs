@@ -2,10 +2,11 @@
 //!
 //! Code that acts on "this service" or "this image" reads it, and so works the same on every screen.
 
+use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinDoc, PinOptions};
-use pinnace_core::plan::{Plan, Scope, Unit};
+use pinnace_core::plan::{Plan, Scope, Step, StepService};
 use pinnace_core::swarm::{GroupKey, Service, member_of};
 use pinnace_core::world::World;
 
@@ -18,7 +19,7 @@ pub struct Selection<'a> {
     /// The id of the cluster.
     pub cluster: ClusterId,
     /// The node, by id.
-    pub node: Option<String>,
+    pub node: Option<NodeId>,
     pub group: Option<GroupKey>,
     /// The part of the group that a plan made here covers; none if no plan can be made.
     pub scope: Option<Scope>,
@@ -27,13 +28,13 @@ pub struct Selection<'a> {
     pub task: Option<String>,
     pub image: Option<SelectedImage<'a>>,
     /// The change, by id.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
     /// The reason why the selection has no more than this.
     pub(crate) missing: Unavailable,
     /// True if a rollback here is about nodes, although a service is selected.
     pub(crate) rolls_back_nodes: bool,
     /// The id of the node that would have to be activated for the service's pending tasks.
-    pub(crate) lacking_node: Option<String>,
+    pub(crate) lacking_node: Option<NodeId>,
     pub(crate) replicas: SelectedReplicas,
     /// What a permanent fix is made from, or why there is none.
     pub(crate) fix: Result<FixSource<'a>, Unavailable>,
@@ -43,7 +44,7 @@ pub struct Selection<'a> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SelectedService {
     /// The id; none once the service no longer exists.
-    pub id: Option<String>,
+    pub id: Option<ServiceId>,
     /// The name, also when the service no longer exists.
     pub name: String,
     /// The member name within the group; none if unknown.
@@ -56,7 +57,7 @@ pub struct SelectedImage<'a> {
     /// The reference, as written.
     pub text: String,
     /// The id of the service that the image is for, if known.
-    pub service: Option<String>,
+    pub service: Option<ServiceId>,
     /// The pins that may name the base image and the contract.
     pub pins: PinDocRevision<'a>,
 }
@@ -107,7 +108,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Adds a service by its id, and by its name if it no longer exists.
-    pub(crate) fn with_service(mut self, one: Option<&ClusterState>, id: &str, name: &str) -> Self {
+    pub(crate) fn with_service(mut self, one: Option<&ClusterState>, id: &ServiceId, name: &str) -> Self {
         let service = one.and_then(|one| one.world.services.get(id));
         self.service = Some(SelectedService {
             id: service.map(|service| service.id.clone()),
@@ -115,6 +116,14 @@ impl<'a> Selection<'a> {
             member: service.map(member_of),
         });
         self
+    }
+
+    /// Adds the service of a step, if it has one.
+    pub(crate) fn with_step(self, one: Option<&ClusterState>, step: &Step) -> Self {
+        match step.service() {
+            Some(of) => self.with_service(one, of.id, &step.name),
+            None => self,
+        }
     }
 
     /// Adds the current image of a live service.
@@ -128,9 +137,13 @@ impl<'a> Selection<'a> {
     }
 
     /// Adds the image that a unit of a plan brings.
-    pub(crate) fn with_image_after(mut self, plan: &'a Plan, unit: &Unit) -> Self {
-        let (text, service) = (unit.to.image.clone(), Some(unit.service_id.clone()));
-        self.image = Some(SelectedImage { text, service, pins: PinDocRevision::After(plan) });
+    pub(crate) fn with_image_after(mut self, plan: &'a Plan, unit: &Step) -> Self {
+        let image = |of: StepService<'_>| SelectedImage {
+            text: of.to.image.clone(),
+            service: Some(of.id.clone()),
+            pins: PinDocRevision::After(plan),
+        };
+        self.image = unit.service().map(image);
         self
     }
 
@@ -154,8 +167,8 @@ impl<'a> Selection<'a> {
     ///
     /// # Errors
     /// Returns the reason why none is selected, or that the service no longer exists.
-    pub fn service_id(&self) -> Result<&str, Unavailable> {
-        self.service()?.id.as_deref().ok_or(Unavailable::Gone)
+    pub fn service_id(&self) -> Result<&ServiceId, Unavailable> {
+        self.service()?.id.as_ref().ok_or(Unavailable::Gone)
     }
 
     /// Returns the group and the part of it that a plan made here covers.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::{Fact, Facts, LookupError};
 use pinnace_core::sanitize::clean;
@@ -9,13 +10,13 @@ use pinnace_core::swarm::{Task, TaskState, is_about_image};
 use pinnace_core::world::World;
 
 /// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
-pub(crate) fn by_slot<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
+pub(crate) fn by_slot<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {
     let tasks = world.tasks(service);
     order(world, service).iter().filter_map(|at| tasks.get(*at)).collect()
 }
 
 /// Returns the places of a service's tasks in the world's list, in the order of [`by_slot`].
-pub(crate) fn order(world: &World, service: &str) -> Arc<[usize]> {
+pub(crate) fn order(world: &World, service: &ServiceId) -> Arc<[usize]> {
     let tasks = world.tasks(service);
     let mut order: Vec<usize> = (0..tasks.len()).collect();
     order.sort_by_cached_key(|at| {
@@ -26,7 +27,7 @@ pub(crate) fn order(world: &World, service: &str) -> Arc<[usize]> {
 }
 
 /// Sorts a service's tasks by time, the newest first.
-pub fn newest_first<'a>(world: &'a World, service: &str) -> Vec<&'a Task> {
+pub fn newest_first<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {
     let mut tasks: Vec<_> = world.tasks(service).iter().collect();
     tasks.sort_by_key(|task| std::cmp::Reverse((task.since.max(task.created), task.created)));
     tasks

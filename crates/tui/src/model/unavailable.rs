@@ -1,6 +1,7 @@
 //! The reasons why an action is not possible now. The footer dims such an action, and its key shows the reason.
 
 use crate::action::Action;
+use pinnace_core::id::ChangeId;
 
 /// The reason why an action is not possible now.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,7 +27,7 @@ pub enum Unavailable {
     /// No known earlier image that ran well.
     NoRollbackTarget,
     /// A rollback that was already made and still stands, with the id of its change.
-    AlreadyRolledBack(String),
+    AlreadyRolledBack(ChangeId),
     /// An action that this screen does not have.
     NotHere,
     /// Data that is still being read.

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::history::{TargetSearch, TimelineEntry};
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinScope, key_for};
 use pinnace_core::placement_diagnosis::waits_for_placement;
 use pinnace_core::plan::{
-    DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, forbids_scaling,
+    DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
 };
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, member_of};
@@ -33,7 +34,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         return Ok(change);
     }
     if group.kind == GroupKind::Nodes {
-        undo_on_node(&model.clusters[cluster].world, selection.node.as_deref())?;
+        undo_on_node(&model.clusters[cluster].world, selection.node.as_ref())?;
     } else if matches!(scope, Scope::Service(_)) {
         let (one, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
         let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
@@ -70,7 +71,7 @@ pub(crate) fn undo_change<'a>(
     if !entry.slot.labels.state.is_terminal() {
         return Err(Unavailable::Unfinished);
     }
-    if entry.record.as_ref().is_some_and(|record| record.plan.removes_nodes()) {
+    if entry.record.as_ref().is_some_and(|record| record.plan.is_irreversible()) {
         return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
     }
 
@@ -133,7 +134,7 @@ fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, U
     let mut services: Vec<_> = world.members(group).collect();
     // There are not streams for any number of services: those in trouble are read first.
     services.sort_by_key(|service| !world.state(&service.id).is_trouble());
-    let services: Vec<String> = services.into_iter().map(|service| service.id.clone()).collect();
+    let services: Vec<ServiceId> = services.into_iter().map(|service| service.id.clone()).collect();
     if services.is_empty() {
         return Err(Unavailable::Gone);
     }
@@ -290,7 +291,7 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
 /// Returns whether the newest change of a service's group set the number of its tasks.
 fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
     let plan = world.history(group).newest_ended().and_then(|entry| entry.record.as_ref()).map(|record| &record.plan);
-    let scaled = |plan: &Plan| plan.units.iter().any(|unit| unit.service_id == service.id && unit.replicas().is_some());
+    let scaled = |plan: &Plan| plan.units.iter().any(|unit| unit.is_on(&service.id) && unit.replicas().is_some());
     plan.is_some_and(scaled)
 }
 
@@ -298,12 +299,12 @@ fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
 pub(crate) const NO_RETURN: &str = "a removed node does not come back: its machine has to join the swarm again";
 
 /// Checks whether the last change of nodes can be taken back from this node: only if it is about it.
-fn undo_on_node(world: &World, node: Option<&str>) -> Result<(), Unavailable> {
+fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
     let newest = world.history(&GroupKey::nodes()).newest_ended();
     let newest =
         newest.ok_or_else(|| Unavailable::Obstacle("no change of nodes is known that can be taken back".into()))?;
     let plan = &newest.record.as_ref().ok_or(Unavailable::Reading)?.plan;
-    if plan.removes_nodes() {
+    if plan.is_irreversible() {
         return Err(Unavailable::Obstacle(NO_RETURN.to_owned()));
     }
     let history = world.history(&GroupKey::nodes());
@@ -313,7 +314,7 @@ fn undo_on_node(world: &World, node: Option<&str>) -> Result<(), Unavailable> {
         let why = "the last change of nodes was taken back already; press `h` to take back an older one";
         return Err(Unavailable::Obstacle(why.to_owned()));
     }
-    if node.is_none_or(|id| plan.units.iter().any(|unit| unit.service_id == id)) {
+    if node.is_none_or(|id| plan.units.iter().any(|unit| unit.target() == Target::Node(id))) {
         return Ok(());
     }
     let what = TimelineEntry::Change(newest).describe();

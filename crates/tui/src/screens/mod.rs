@@ -18,6 +18,7 @@ pub mod service;
 use std::collections::BTreeSet;
 
 use pinnace_core::change::OperatorCommand;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::plan::{DriftResolution, Goal, ReplicaTarget};
 use pinnace_core::registry::FactQuery;
@@ -28,7 +29,7 @@ use ratatui::layout::Rect;
 use self::commands::ScalableService;
 use crate::action::{Action, KeyContext};
 use crate::config::Theme;
-use crate::model::changes::ChangeId;
+use crate::model::changes::ChangeKey;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::timeline::HistoryScope;
@@ -90,7 +91,7 @@ pub(crate) trait Screen {
     }
 
     /// Returns the ids of the services whose tasks the screen shows, in one of its clusters.
-    fn in_view(&self, _model: &Model, _cluster: ClusterId) -> Vec<String> {
+    fn in_view(&self, _model: &Model, _cluster: ClusterId) -> Vec<ServiceId> {
         Vec::new()
     }
 
@@ -165,7 +166,7 @@ pub enum Intent {
         name: String,
     },
     /// Lists what can be done with these nodes of the active cluster, by their ids.
-    PickNodeAction(Vec<String>),
+    PickNodeAction(Vec<NodeId>),
 }
 
 impl Intent {
@@ -183,13 +184,13 @@ impl Intent {
 pub enum Destination {
     Service {
         cluster: ClusterId,
-        id: String,
+        id: ServiceId,
         name: String,
         group: GroupKey,
     },
     Node {
         cluster: ClusterId,
-        id: String,
+        id: NodeId,
     },
     /// The history; the cursor is on the newest entry of `newest_of`, if that is given.
     History {
@@ -212,12 +213,12 @@ pub enum Destination {
     Change {
         cluster: ClusterId,
         group: GroupKey,
-        id: ChangeId,
+        id: ChangeKey,
     },
     /// The rollback candidates of a service, by its id.
     Candidates {
         cluster: ClusterId,
-        service: String,
+        service: ServiceId,
     },
     /// The details of the selected image.
     Image(ImageRef),
@@ -359,7 +360,7 @@ pub(crate) const EVERYWHERE: &[Action] = &[
 pub struct LogSubject {
     pub group: GroupKey,
     /// The ids of the services.
-    pub services: Vec<String>,
+    pub services: Vec<ServiceId>,
     /// The name of the service, or of the group for all of its services.
     pub name: String,
     /// Set for all services of the group.

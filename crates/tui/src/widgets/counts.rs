@@ -117,7 +117,7 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
         let mut all =
             model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
         all.any(|(id, local)| match local.change() {
-            Some(change) => change == entry.slot.change && (local.is_at_work() || local.progress.ended.is_some()),
+            Some(change) => *change == entry.slot.change && (local.is_at_work() || local.progress.ended.is_some()),
             None => id == cluster && local.is_starting() && entry.slot.group().as_ref() == Some(&local.plan.group),
         })
     };

@@ -3,7 +3,7 @@
 use pinnace_core::finding::Finding;
 use pinnace_core::history::describe;
 use pinnace_core::image::{ImageRef, digest_of};
-use pinnace_core::plan::{Plan, SpecEdit, Unit, UnitAction};
+use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, UnitAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use ratatui::Frame;
@@ -52,15 +52,15 @@ pub(crate) enum UnitView {
 }
 
 /// Adds what a unit changes, why, and its effects.
-pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, unit: &Unit, view: UnitView) {
-    page.title(&clean(&unit.service), plan.action_label(unit));
-    let node = if view == UnitView::Planned { clean(&unit.node) } else { String::new() };
+pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, unit: &Step, view: UnitView) {
+    page.title(&clean(&unit.name), plan.action_label(unit));
+    let node = if view == UnitView::Planned { clean(&unit.hosts) } else { String::new() };
     let place = [clean(&unit.member), node].into_iter().filter(|part| !part.is_empty());
-    let place = place.filter(|part| *part != clean(&unit.service)).collect::<Vec<_>>().join(" on ");
+    let place = place.filter(|part| *part != clean(&unit.name)).collect::<Vec<_>>().join(" on ");
     if !place.is_empty() {
         page.fact("member", &[(StyleRole::Text, place)]);
     }
-    let (from, to) = unit.value_edit().unwrap_or_else(|| images(page, unit));
+    let Values { from, to } = unit.image().map_or_else(|| unit.values(clean), |image| images(page, image));
     if unit.action == UnitAction::None || from == to {
         page.fact("image", &[(StyleRole::Text, to)]);
     } else {
@@ -76,17 +76,17 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, u
     for note in &unit.notes {
         page.item(StyleRole::Text, &clean(note));
     }
-    let is_news = unit.lands.iter().any(|land| land.ran) || unit.action == UnitAction::Rollback;
-    if is_news && unit.unchecked.is_none() && !unit.lands.is_empty() {
-        page.item(StyleRole::Text, &describe(&unit.lands, model.now));
+
+    if let Some(lands) = unit.notable_lands() {
+        page.item(StyleRole::Text, &describe(lands, model.now));
     }
-    if !unit.edits.is_empty() {
+    if !unit.edits().is_empty() {
         page.section("EDITS OF THE SPEC", "");
     }
-    for edit in &unit.edits {
+    for edit in unit.edits() {
         page.fact(edit.label(), &[(StyleRole::Text, clean(&edit.path)), (StyleRole::Dim, in_short(edit))]);
     }
-    let about = |finding: &&Finding| finding.services.contains(&unit.service);
+    let about = |finding: &&Finding| finding.services.contains(&unit.name);
     let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.units.len() > FEW).collect();
     if !findings.is_empty() {
         page.section("FINDINGS", "");
@@ -98,16 +98,16 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, u
 }
 
 /// Adds the tasks of a unit's service as they were last read.
-pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, unit: &Unit) {
+pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, unit: &Step) {
     let world = model.clusters.get(cluster).map(|one| &one.world);
-    if let Some((world, service)) = world.and_then(|world| Some((world, world.services.get(&unit.service_id)?))) {
+    if let Some((world, service)) = world.and_then(|world| Some((world, world.services.get(unit.service()?.id)?))) {
         add_tasks(page, model, (world, service), 12);
     }
 }
 
 /// Returns the images before and after, with the beginnings of their digests. A repository that both are from gets a line of
 /// its own.
-fn images(page: &mut DetailLines<'_>, unit: &Unit) -> (String, String) {
+fn images(page: &mut DetailLines<'_>, unit: &ImageStep) -> Values {
     let parsed = ImageRef::parse(&unit.from.image).ok().zip(ImageRef::parse(&unit.to.image).ok());
     let shared = parsed.filter(|(from, to)| from.same_repository(to));
     if let Some((from, _)) = &shared {
@@ -120,7 +120,7 @@ fn images(page: &mut DetailLines<'_>, unit: &Unit) -> (String, String) {
         clean(&format!("{name}{digest}"))
     };
     let (from, to) = shared.unzip();
-    (text(&unit.from.image, from.as_ref()), text(&unit.to.image, to.as_ref()))
+    Values { from: text(&unit.from.image, from.as_ref()), to: text(&unit.to.image, to.as_ref()) }
 }
 
 /// Describes the new value of an edited field, if it is short; the image is named above.

@@ -72,7 +72,7 @@ fn a_paused_rollout_is_named_in_the_list_and_on_the_screen_whatever_the_state() 
         };
         let services = (0..more).map(down).chain([looping(), one("off", 0)]).collect();
         let mut state = console(80, 24, fixture::seen(services, six_nodes(), Vec::new()));
-        state.fleet.cursor = Some(FleetRowId::Service(format!("{row}-id")));
+        state.fleet.cursor = Some(FleetRowId::Service(format!("{row}-id").into()));
         press(&mut state, "down up");
         let lines = lines_of(&state);
         assert!(lines.iter().any(|line| line.contains(row) && line.contains("  paused")), "{lines:#?}");

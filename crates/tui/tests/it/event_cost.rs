@@ -32,9 +32,9 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
 /// Returns an observation of a service's tasks in which the newest one has this state.
 fn tasks(state: &State, service: &str, word: TaskState) -> Observation {
     let id = format!("{service}-id");
-    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
+    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id.as_str().into()).to_vec();
     tasks[0].state = word;
-    Observation::Tasks { service: id, tasks }
+    Observation::Tasks { service: id.into(), tasks }
 }
 
 fn built(state: &State) -> usize {

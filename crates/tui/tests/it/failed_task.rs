@@ -13,17 +13,19 @@ use crate::screens::lines_of;
 /// Sends the history of the failed unit's service, with one failed task; returns the tasks whose logs are requested.
 fn fails(state: &mut State, id: &str) -> Vec<String> {
     let planned = state.model.clusters[ClusterId::FIRST].local_changes[0].plan.units[1].clone();
-    let failed = One::new(&planned.service, &planned.to.image, 1).task("mgr-2", TaskState::Failed, 0, "exit 3").tasks;
+    let failed = One::new(&planned.name, &planned.image().unwrap().to.image, 1)
+        .task("mgr-2", TaskState::Failed, 0, "exit 3")
+        .tasks;
     let at = Some(state.model.now);
     let task = Task {
         id: id.to_owned(),
-        service: planned.service_id.as_str().into(),
+        service: planned.image().unwrap().service.clone(),
         exit_code: Some(3),
         created: at,
         since: at,
         ..failed[0].clone()
     };
-    let seen = vec![Observation::Tasks { service: planned.service_id, tasks: vec![task] }];
+    let seen = vec![Observation::Tasks { service: task.service.clone(), tasks: vec![task] }];
     requested(&send(state, Msg::Observed { cluster: ClusterId::FIRST, seen }))
 }
 

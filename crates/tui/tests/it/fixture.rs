@@ -13,7 +13,7 @@ use std::time::Duration;
 use pinnace_core::image::{ImageRef, Platform};
 use pinnace_core::journal::{ChangeSlot, ChangeState, SlotContent, UnitState};
 use pinnace_core::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
-use pinnace_core::plan::{ChangeRecord, Plan, PlanKind, SpecImage, Unit, UnitAction, UnitObject};
+use pinnace_core::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepKind, UnitAction};
 use pinnace_core::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, Resources, RestartCondition, Role, Service,
     ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy, UpdateState, UpdateStatus,
@@ -39,7 +39,7 @@ pub fn pinned(image: &str, digit: char) -> String {
 
 pub fn node(name: &str, role: Role) -> Node {
     Node {
-        id: format!("{name}-id"),
+        id: format!("{name}-id").into(),
         hostname: name.to_owned(),
         written: None,
         reachability: (role == Role::Manager).then(|| "reachable".to_owned()),
@@ -81,7 +81,7 @@ pub struct One {
 impl One {
     pub fn new(name: &str, image: &str, replicas: u64) -> Self {
         let service = Service {
-            id: format!("{name}-id"),
+            id: format!("{name}-id").into(),
             name: name.to_owned(),
             index: 10,
             created: ago(90 * DAY),
@@ -146,7 +146,7 @@ impl One {
             id: format!("{}-{}", self.service.name, self.tasks.len()),
             service: self.service.id.as_str().into(),
             slot: Some(slot),
-            node: (!node.is_empty()).then(|| format!("{node}-id")),
+            node: (!node.is_empty()).then(|| format!("{node}-id").into()),
             image: self.service.image().into(),
             places: self.service.places.clone().into(),
             reserved: Some(std::sync::Arc::new(self.service.needs.reserved.clone())),
@@ -302,32 +302,10 @@ pub fn console(width: u16, height: u16, seen: Vec<Observation>) -> State {
 }
 
 /// Makes a unit that updates a service from one image to another.
-fn unit((service, member, from, to): &(&str, &str, &str, &str)) -> Unit {
-    Unit {
-        object: UnitObject::Service,
-        service: (*service).into(),
-        service_id: format!("{service}-id"),
-        member: (*member).into(),
-        node: "mgr-2".into(),
-        action: UnitAction::Update,
-        from: SpecImage::new(from),
-        to: SpecImage::new(to),
-        reasons: Vec::new(),
-        effect: pinnace_core::plan::TaskImpact::default(),
-        edits: Vec::new(),
-        rest: UntouchedHash("rest".into()),
-        engine_rolls_back: false,
-        credentials: pinnace_core::plan::CredentialOrigin::default(),
-        notes: Vec::new(),
-        lands: Vec::new(),
-        unchecked: None,
-        from_ran: false,
-        from_failed: false,
-        undoes_rollback: false,
-        changes_data: false,
-        tasks: Vec::new(),
-        extra: serde_json::Map::new(),
-    }
+fn unit((service, member, from, to): &(&str, &str, &str, &str)) -> Step {
+    let (id, rest) = (format!("{service}-id").into(), UntouchedHash("rest".into()));
+    let kind = StepKind::Image(ImageStep::new(id, SpecImage::new(from), SpecImage::new(to), rest));
+    Step { member: (*member).into(), hosts: "mgr-2".into(), ..Step::new(service, UnitAction::Update, kind) }
 }
 
 /// Returns the observations of a change in the journal and of its record.
@@ -348,7 +326,7 @@ pub fn change(
         written: None,
         seq,
         v: 1,
-        change: id.clone(),
+        change: id.clone().into(),
         group_hash: key.hash(),
         labels: SlotContent {
             group: group.into(),
@@ -379,12 +357,15 @@ pub fn change(
         api: "1.51".into(),
         pins_before: None,
         pins_after: units.first().map(|unit| format!("[node.{}]\nimage = \"{}\"\n", unit.1, unit.3)),
-        units: units.iter().map(|one| Unit { action, ..unit(one) }).collect(),
+        units: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),
         extra: serde_json::Map::new(),
     };
-    let record = ChangeRecord { v: 1, change: id.clone(), plan, extra: serde_json::Map::new() };
-    vec![Observation::ChangeSlot(Box::new(slot)), Observation::Record { change: id, record: Some(Box::new(record)) }]
+    let record = ChangeRecord { v: 1, change: id.clone().into(), plan, extra: serde_json::Map::new() };
+    vec![
+        Observation::ChangeSlot(Box::new(slot)),
+        Observation::Record { change: id.into(), record: Some(Box::new(record)) },
+    ]
 }
 
 /// Returns the time at which the operator has read what is on the screen; the next key comes then.

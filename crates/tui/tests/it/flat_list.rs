@@ -257,7 +257,7 @@ fn no_other_service_is_selected_when_one_is_deleted() {
     let mut state = flat();
     press(&mut state, "home down");
     let left: Vec<String> = vec!["mail-id".into()];
-    see(&mut state, "staging", NOW, vec![Observation::GoneServices(left)]);
+    see(&mut state, "staging", NOW, vec![Observation::GoneServices(left.into_iter().map(Into::into).collect())]);
     assert_eq!((name(&state), state.fleet.row().map(FleetRow::id)), ("staging", Some(FleetRowId::Cluster)));
     press(&mut state, "R");
     assert!(state.screens.is_empty(), "{:?}", state.model.notice);

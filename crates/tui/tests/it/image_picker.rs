@@ -79,7 +79,9 @@ fn an_image_of_the_list_is_applied_with_few_keys_and_by_digest() {
     // With the key that opened the list, these are four.
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
-        Effect::Execute { admitted, .. } => admitted.plan().active().next().map(|(_, unit)| unit.to.image.clone()),
+        Effect::Execute { admitted, .. } => {
+            admitted.plan().active().next().map(|(_, unit)| unit.image().unwrap().to.image.clone())
+        }
         _ => None,
     });
     let applied = applied.unwrap_or_else(|| panic!("{effects:?} {:?}", lines_of(&state)));

@@ -91,7 +91,7 @@ fn what_is_attended_to_is_what_is_on_the_screen() {
         Effect::Poll { in_view, at_keys: true, .. } => Some(in_view),
         _ => None,
     });
-    assert_eq!(attend, Some(vec!["queue-id".to_owned()]));
+    assert_eq!(attend, Some(vec!["queue-id".into()]));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests of the screen of logs: keys and lines in, effects and the screen out.
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::logs::{LogGap, LogNews};
 use pinnace_core::time::Time;
 use pinnace_tui::app::State;
@@ -27,7 +28,7 @@ fn shown(state: &State) -> String {
 }
 
 /// Returns the services whose logs are followed after these keys, and the time of the first line.
-fn followed(state: &mut State, keys: &str) -> (Vec<String>, Option<Time>) {
+fn followed(state: &mut State, keys: &str) -> (Vec<ServiceId>, Option<Time>) {
     let follows = press(state, keys).into_iter().find_map(|effect| match effect {
         Effect::FollowLogs { cluster: ClusterId::FIRST, services, since, .. } => Some((services, since)),
         _ => None,
@@ -43,7 +44,7 @@ fn line_with(state: &State, text: &str) -> String {
 #[test]
 fn logs_are_those_of_what_is_under_the_cursor() {
     let mut state = night();
-    assert_eq!(followed(&mut state, "l"), (vec!["queue-id".to_owned()], None));
+    assert_eq!(followed(&mut state, "l"), (vec!["queue-id".into()], None));
     assert!(press(&mut state, "q").contains(&Effect::StopLogs));
     let (services, _) = followed(&mut state, "/ s h o p enter g g l");
     assert_eq!(services.len(), 3, "the whole stack");
@@ -184,7 +185,7 @@ fn a_log_is_read_again_from_a_time_and_lines_of_removed_tasks_stay() {
     fixture::log(&mut state, "l");
     press(&mut state, "s x enter");
     assert!(state.model.notice.clone().unwrap().text.starts_with("`x` is no time: use a duration"));
-    assert_eq!(followed(&mut state, "backspace 5 m enter"), (vec!["queue-id".to_owned()], Some(Time(NOW.0 - 300_000))));
+    assert_eq!(followed(&mut state, "backspace 5 m enter"), (vec!["queue-id".into()], Some(Time(NOW.0 - 300_000))));
     let left = logs(&state).lines.shown().map(|line| line.entry.task.id.clone()).collect::<Vec<_>>();
     assert!(!left.is_empty() && left.iter().all(|task| task == "gone"), "{left:?}");
     line_with(&state, "since 5m");

@@ -20,7 +20,7 @@ use crate::screens::{lines_of, picture};
 /// Marks these services, each with the cursor on its row.
 pub fn mark(state: &mut State, services: &[&str]) {
     for service in services {
-        state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id")));
+        state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id").into()));
         press(state, "space");
     }
 }
@@ -78,7 +78,7 @@ fn marks_stay_through_filters_until_they_are_cleared() {
 
 /// Lets services disappear, and then nodes.
 fn delete(state: &mut State, services: &[&str], nodes: &[&str]) {
-    let services = services.iter().map(|name| format!("{name}-id")).collect();
+    let services = services.iter().map(|name| format!("{name}-id").into()).collect();
     let left = state.model.world().nodes.values().filter(|node| !nodes.contains(&node.hostname.as_str())).cloned();
     let seen = vec![Observation::GoneServices(services), Observation::Nodes(left.collect())];
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -67,11 +67,11 @@ fn applied(effects: &[Effect]) -> Option<(&'static str, String, String)> {
 /// Starts and ends a change, and returns the effects.
 fn carried_out(state: &mut State, (cluster, plan, _): (&str, String, String), outcome: ChangeState) -> Vec<Effect> {
     let (cluster, change) = (id(cluster), format!("change-{cluster}"));
-    send(state, Msg::ChangeStarted { cluster, plan, change: change.clone() });
+    send(state, Msg::ChangeStarted { cluster, plan, change: change.clone().into() });
     let kind = ChangeEventKind::Ended { state: outcome, text: String::new() };
     let event = ChangeEvent { index: 0, at: state.model.now, kind };
-    send(state, Msg::ChangeEvent { cluster, change: change.clone(), event });
-    send(state, Msg::ChangeEnded { cluster, change, text: outcome.label().into() })
+    send(state, Msg::ChangeEvent { cluster, change: change.clone().into(), event });
+    send(state, Msg::ChangeEnded { cluster, change: change.into(), text: outcome.label().into() })
 }
 
 fn lose(state: &mut State, name: &str) -> Vec<Effect> {

@@ -76,7 +76,7 @@ fn a_failure_leaves_the_other_groups_and_their_marks() {
         assert_eq!(applied(&effects), None, "{outcome:?}");
         let said = state.model.notice.as_ref().unwrap();
         assert!(said.text.starts_with("not applied to svc00, svc01: the change of shop ended"), "{said:?}");
-        assert_eq!(state.fleet.list.marks.services, ["svc00_api-id".to_owned(), "svc01_api-id".to_owned()].into());
+        assert_eq!(state.fleet.list.marks.services, ["svc00_api-id".into(), "svc01_api-id".into()].into());
     }
 }
 

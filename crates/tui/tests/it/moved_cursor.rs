@@ -15,7 +15,7 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
 }
 
 fn select(state: &mut State, service: &str) {
-    state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id")));
+    state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id").into()));
 }
 
 #[test]
@@ -54,9 +54,9 @@ fn a_selected_group_stays_while_trouble_takes_its_room() {
     state.fleet.cursor = Some(heading.clone());
     let failed = |at: usize| {
         let id = format!("s{}_x{at}-id", at / 10);
-        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id).to_vec();
+        let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id.as_str().into()).to_vec();
         (tasks[0].state, tasks[0].error) = (TaskState::Rejected, "No such image: r.example/app:1".into());
-        Observation::Tasks { service: id, tasks }
+        Observation::Tasks { service: id.into(), tasks }
     };
     let storm = (0..30).map(failed).collect();
     observe(&mut state, storm);

@@ -2,7 +2,7 @@
 
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::journal::{ChangeState, UnitState};
-use pinnace_core::plan::{Goal, NodeAction, SpecEdit};
+use pinnace_core::plan::{Goal, NodeAction, NodeStep, SpecEdit, StepKind};
 use pinnace_core::swarm::{Availability, NodeState, Task, TaskState};
 use pinnace_core::world::Observation;
 use pinnace_tui::action::KeyContext;
@@ -74,7 +74,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
     assert!(
         effects
             .iter()
-            .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.plan().removes_nodes()))
+            .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.plan().is_irreversible()))
     );
     // It came back while the plan was on the screen.
     let mut state = on_node(120, 40, 0);
@@ -82,7 +82,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
     type_text(&mut state, "remove");
     press(&mut state, "enter w");
     let mut nodes = six_nodes();
-    nodes.iter_mut().find(|one| one.id == node).unwrap().state = NodeState::Ready;
+    nodes.iter_mut().find(|one| one.id == node.as_str()).unwrap().state = NodeState::Ready;
     observe(&mut state, vec![Observation::Nodes(nodes)]);
     assert!(press(&mut state, "a").iter().all(|effect| !matches!(effect, Effect::Execute { .. })), "it is ready again");
 }
@@ -95,7 +95,8 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
 fn a_node_says_who_drained_it_and_whether_it_can_be_stopped() {
     let mut state = on_node(120, 40, 1);
     let effects = press(&mut state, "enter");
-    let polled = effects.iter().any(|effect| matches!(effect, Effect::Poll { node: Some(id), .. } if id == "wrk-3-id"));
+    let polled =
+        effects.iter().any(|effect| matches!(effect, Effect::Poll { node: Some(id), .. } if *id == "wrk-3-id"));
     assert!(polled, "all tasks of the node are read: {effects:?}");
     let text = |state: &State| lines_of(state).join("\n");
     assert!(text(&state).contains("reading its tasks"), "{}", text(&state));
@@ -175,7 +176,7 @@ fn what_was_taken_back_is_not_offered_again() {
     {
         back.plan.kind = drain.plan.kind;
         back.plan.units = drain.plan.units.clone();
-        let edit = &mut back.plan.units[0].edits[0];
+        let StepKind::Node(NodeStep { edit, .. }) = &mut back.plan.units[0].kind else { panic!("no node") };
         std::mem::swap(&mut edit.before, &mut edit.after);
     }
     undone.extend(back);
@@ -193,8 +194,8 @@ fn no_key_takes_back_a_removal() {
     let mut seen = drained_by_ann(Vec::new());
     for one in &mut seen {
         if let Observation::Record { record: Some(record), .. } = one {
-            record.plan.units[0].edits =
-                vec![SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false }];
+            let StepKind::Node(step) = &mut record.plan.units[0].kind else { panic!("no node") };
+            step.edit = SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false };
         }
     }
     observe(&mut state, seen);

@@ -34,7 +34,7 @@ fn enter_goes_to_what_was_found() {
     press(&mut state, "enter");
     assert!(matches!(state.screens.last(), Some(OpenScreen::Service(screen)) if screen.name == "svc09_web"));
     press(&mut state, "esc");
-    let service = || Some(FleetRowId::Service("svc09_web-id".to_owned()));
+    let service = || Some(FleetRowId::Service("svc09_web-id".into()));
     assert_eq!(state.fleet.row().map(FleetRow::id), service(), "the next key is about the service that was shown");
     press(&mut state, "/ q u e u e enter");
     search(&mut state, "svc09web");

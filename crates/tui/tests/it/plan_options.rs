@@ -38,7 +38,7 @@ fn a_choice_is_another_plan_and_its_warnings_are_to_be_seen_again() {
     press(&mut state, "c");
     let plan = shown(&state);
     assert_eq!(plan.manner.sending, CredentialPolicy::Operator);
-    let sent = plan.shown.plan.active().map(|(_, unit)| unit.credentials).collect::<Vec<_>>();
+    let sent = plan.shown.plan.active().map(|(_, unit)| unit.image().unwrap().credentials).collect::<Vec<_>>();
     assert_eq!(sent, [CredentialOrigin::Operator]);
     assert!(plan.shown.plan.id != before && plan.fresh == Freshness::UpToDate);
     press(&mut state, "c");
@@ -120,13 +120,13 @@ fn tasks_start_anew_by_a_key_and_by_the_tags_new_image_with_another() {
     assert!(matches!(scope, Scope::Service(_)) && by == RedeployImage::Same);
     found(&mut state, &pinned(PG, '1'), '1');
     assert_eq!(shown(&state).fresh, Freshness::UpToDate, "{:?}", shown(&state).shown.wants);
-    assert!(shown(&state).shown.plan.units.iter().all(|unit| unit.from == unit.to));
+    assert!(shown(&state).shown.plan.units.iter().all(|unit| unit.image().is_some_and(|image| image.from == image.to)));
     press(&mut state, "t");
     let Goal::Redeploy { by, .. } = shown(&state).goal.clone() else { panic!() };
     assert_eq!(by, RedeployImage::Tag);
     found(&mut state, PG, '7');
     let unit = &shown(&state).shown.plan.units[0];
-    assert!(unit.to.image.contains("@sha256:7f2e"), "{}", unit.to.image);
+    assert!(unit.image().unwrap().to.image.contains("@sha256:7f2e"), "{}", unit.image().unwrap().to.image);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests of the keys that plan another number of replicas: the goals that they set, their refusals, and the screens.
 
 use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Goal, ReplicaTarget};
+use pinnace_core::plan::{Goal, ReplicaTarget, Replicas};
 use pinnace_core::swarm::{ServiceMode, Task, TaskState};
 use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
@@ -28,7 +28,7 @@ fn target(state: &State, service: &str) -> ReplicaTarget {
 
 /// Changes a service as the swarm would report it.
 fn report(state: &mut State, service: &str, change: impl Fn(&mut pinnace_core::swarm::Service)) {
-    let mut service = state.model.clusters[ClusterId::FIRST].world.services[&format!("{service}-id")].clone();
+    let mut service = state.model.clusters[ClusterId::FIRST].world.services[format!("{service}-id").as_str()].clone();
     change(&mut service);
     let seen = vec![Observation::SomeServices(vec![service])];
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
@@ -46,7 +46,7 @@ fn one_more_or_less_and_again_in_the_plan() {
         Effect::Execute { admitted, .. } => admitted.plan().units[0].replicas(),
         _ => None,
     });
-    assert_eq!(applied, Some((5, 7)));
+    assert_eq!(applied, Some(Replicas { from: 5, to: 7 }));
 }
 
 #[test]
@@ -127,7 +127,7 @@ fn screens_of_scaling() {
 #[test]
 fn a_task_that_a_change_starts_is_in_one_state() {
     let mut state = scenario::scaling(120, 40);
-    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks("shop_web-id").to_vec();
+    let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&"shop_web-id".into()).to_vec();
     tasks.push(Task { id: "new".into(), slot: Some(6), state: TaskState::Pending, ..tasks[0].clone() });
     let seen = vec![Observation::Tasks { service: "shop_web-id".into(), tasks }];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
@@ -140,7 +140,7 @@ fn a_task_that_a_change_starts_is_in_one_state() {
 fn a_number_is_never_for_the_service_that_took_the_place() {
     let mut state = scaled(120, 40, "shop_web", "#");
     type_text(&mut state, "3");
-    let seen = vec![Observation::GoneServices(vec!["shop_web-id".to_owned()])];
+    let seen = vec![Observation::GoneServices(vec!["shop_web-id".into()])];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     press(&mut state, "enter");
     assert!(state.screens.is_empty() && state.modal.is_none());

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use pinnace_core::change::{ChangeEvent, ChangeEventKind, Question, TaskLine, UnitStep};
 use pinnace_core::image::{Digest, ImageRef, Platform};
 use pinnace_core::journal::{ChangeState, Direction, UnitState};
-use pinnace_core::plan::{PlanKind, SpecEdit, UnitObject};
+use pinnace_core::plan::{NodeStep, PlanKind, SpecEdit, StepKind};
 use pinnace_core::registry::{
     Fact, FactQuery, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage,
 };
@@ -197,7 +197,7 @@ pub fn scaled(width: u16, height: u16, service: &str, keys: &str) -> State {
     // `docker stack deploy` sets this label on every service.
     let services = bad_night(6).into_iter().map(|one| one.label("com.docker.stack.image", "any")).collect();
     let mut state = console(width, height, seen(services, six_nodes(), Vec::new()));
-    state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id")));
+    state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id").into()));
     press(&mut state, keys);
     answer_plan(&mut state);
     state
@@ -248,8 +248,9 @@ pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
     if let Some(Observation::Record { record: Some(record), .. }) = seen.last_mut() {
         let (path, before, after) = ("/Availability".into(), Some("active".into()), Some("drain".into()));
         record.plan.kind = PlanKind::Nodes;
-        let unit = &mut record.plan.units[0];
-        (unit.object, unit.edits) = (UnitObject::Node, vec![SpecEdit { path, before, after, kept: false }]);
+        let (edit, rest) =
+            (SpecEdit { path, before, after, kept: false }, pinnace_core::swarm::UntouchedHash("rest".into()));
+        record.plan.units[0].kind = StepKind::Node(NodeStep { node: "wrk-3-id".into(), edit, rest, tasks: Vec::new() });
     }
     seen.push(Observation::OnNode { node: "wrk-3-id".into(), tasks });
     seen

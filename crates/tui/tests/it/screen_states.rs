@@ -76,7 +76,7 @@ pub fn start(condition: Condition, needs_service: bool, (width, height): (u16, u
     let effects = scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     answer(&mut state, condition, effects);
     if needs_service {
-        state.fleet.cursor = Some(FleetRowId::Service(format!("{SERVICE}-id")));
+        state.fleet.cursor = Some(FleetRowId::Service(format!("{SERVICE}-id").into()));
     }
     state
 }
@@ -141,7 +141,7 @@ fn events() -> Vec<ExternalEvent> {
     let group = || GroupKey::parse("service/queue").unwrap();
     let health = |group: &str, service: &str, member: &str, state: &str, cause: &str| ExternalEventKind::Health {
         group: GroupKey::parse(group).unwrap(),
-        service_id: format!("{service}-id"),
+        service_id: format!("{service}-id").into(),
         service: service.into(),
         member: member.into(),
         state: state.into(),
@@ -159,7 +159,7 @@ fn events() -> Vec<ExternalEvent> {
     };
     let service = |service: &str, action: ServiceAction, edits: Vec<SpecDifference>| ExternalEventKind::Service {
         group: GroupKey::parse(&format!("service/{service}")).unwrap(),
-        service_id: format!("{service}-id"),
+        service_id: format!("{service}-id").into(),
         service: service.into(),
         member: service.into(),
         action,
@@ -172,7 +172,7 @@ fn events() -> Vec<ExternalEvent> {
     let environment = SpecDifference { names, ..SpecDifference::of("/TaskTemplate/ContainerSpec/Env") };
     let node = |name: &str, condition: &str| {
         let (id, name, condition) = (format!("{name}-id"), name.into(), condition.into());
-        ExternalEventKind::Node { id, name, condition, revision: None }
+        ExternalEventKind::Node { id: id.into(), name, condition, revision: None }
     };
     let registry = |condition: &str, cause: &str| {
         let (host, condition, cause) = ("ghcr.io".into(), condition.into(), cause.into());

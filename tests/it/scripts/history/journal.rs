@@ -339,8 +339,8 @@ async fn a_record_at_the_limit_is_stored_and_one_beyond_is_refused() {
     let (fits, over) = (record("fits", room), record("over", room + 1));
     assert_eq!((record_size(&fits), record_size(&over)), (1_023_999, 1_024_000));
     journal.put_record(&fits).await.unwrap();
-    assert_eq!(journal.record("fits").await.unwrap(), Some(fits));
+    assert_eq!(journal.record(&"fits".into()).await.unwrap(), Some(fits));
     let refused = journal.put_record(&over).await.unwrap_err();
     assert!(refused.status() == Some(400) && refused.to_string().contains("less than 1024000 bytes"), "{refused}");
-    assert_eq!(journal.record("over").await.unwrap(), None);
+    assert_eq!(journal.record(&"over".into()).await.unwrap(), None);
 }

@@ -121,7 +121,9 @@ impl Someone {
         stage.judge(|judge| judge.impatient = true);
         let Some(change) = unfinished(stage).await else { return "nothing to take".into() };
         let cluster = &self.given.cluster;
-        let Ok(Some(record)) = cluster.journal.record(&change).await else { return "cannot read".into() };
+        let Ok(Some(record)) = cluster.journal.record(&change.as_str().into()).await else {
+            return "cannot read".into();
+        };
         let order = match order {
             OperatorCommand::Continue => Ordered::Continue,
             OperatorCommand::RollBack => Ordered::RollBack,
@@ -129,8 +131,13 @@ impl Someone {
             OperatorCommand::Detach => Ordered::Detach,
         };
         let progress = Progress::new(record.plan.units.len());
-        let admitted = admitted(Request::TakeOver { change: &change, plan: &record.plan, progress: &progress, order });
-        let Ok(start) = ExecutionStart::prepare(cluster, admitted, change, |_| true).await else {
+        let admitted = admitted(Request::TakeOver {
+            change: &change.as_str().into(),
+            plan: &record.plan,
+            progress: &progress,
+            order,
+        });
+        let Ok(start) = ExecutionStart::prepare(cluster, admitted, change.into(), |_| true).await else {
             return "cannot read".into();
         };
         let options = ExecuteOptions {

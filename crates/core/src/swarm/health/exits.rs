@@ -119,12 +119,12 @@ mod tests {
     }
 
     fn health(service: &Service, tasks: &[Task]) -> Health {
-        assess(service, tasks, &BTreeMap::from([("a-id".to_owned(), sample::node("a"))]), sample::NOW, STUCK)
+        assess(service, tasks, &BTreeMap::from([("a-id".into(), sample::node("a"))]), sample::NOW, STUCK)
     }
 
     #[test]
     fn a_task_that_its_siblings_outlive_is_missing() {
-        let nodes = ["a", "b"].map(|name| (format!("{name}-id"), sample::node(name))).into();
+        let nodes = ["a", "b"].map(|name| (format!("{name}-id").into(), sample::node(name))).into();
         for (mode, restart, ago, is_failing) in [
             (ServiceMode::Global, RestartCondition::OnFailure, 200, true),
             (ServiceMode::Replicated(2), RestartCondition::OnFailure, 200, true),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{HealthInput, HealthState};
+use crate::id::NodeId;
 use crate::swarm::{Availability, NodeState, Task, TaskState};
 
 impl HealthInput<'_> {
@@ -34,7 +35,7 @@ impl HealthInput<'_> {
 
     /// Returns the nodes whose loss explains missing tasks: in a slot without a running task, the newest task that was
     /// placed and did not fail was on a node that is down or drained.
-    pub(super) fn left(&self) -> Vec<String> {
+    pub(super) fn left(&self) -> Vec<NodeId> {
         let lost = |tasks: &Vec<&Task>| {
             if tasks.iter().any(|task| self.is_running(task) && task.desired == TaskState::Running) {
                 return None;
@@ -44,7 +45,7 @@ impl HealthInput<'_> {
             let gone = node.state == NodeState::Down || node.availability == Availability::Drain;
             (gone && !newest.state.is_failure()).then(|| node.id.clone())
         };
-        let nodes: BTreeSet<String> = self.slots.iter().filter_map(lost).collect();
+        let nodes: BTreeSet<NodeId> = self.slots.iter().filter_map(lost).collect();
         nodes.into_iter().collect()
     }
 }

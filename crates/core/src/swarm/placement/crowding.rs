@@ -37,7 +37,7 @@ impl NodeLoads<'_> {
     fn scarcities(&self, service: &Service, others: &[&Service], nodes: &[&Node]) -> Vec<Scarcity> {
         let needs = &service.needs;
         let none = NodeLoad::default();
-        let load = |node: &Node| self.0.get(node.id.as_str()).unwrap_or(&none);
+        let load = |node: &Node| self.0.get(&node.id).unwrap_or(&none);
         let mut scarce = Vec::new();
         for (kind, needed) in needs.reserved.each().filter(|(_, needed)| *needed > 0) {
             let taken =
@@ -58,7 +58,7 @@ impl NodeLoads<'_> {
         let demand = others.iter().filter(shares_port).count() as u128;
         scarce.push(Scarcity { demand, blocks: vec![1; nodes.len()] });
         if needs.max_per_node > 0 {
-            let present = |node: &Node| load(node).services.get(service.id.as_str()).map_or(0, |own| own.tasks);
+            let present = |node: &Node| load(node).services.get(&service.id).map_or(0, |own| own.tasks);
             let free = |node: &&Node| u128::from(needs.max_per_node.saturating_sub(present(node)));
             let demand = others.iter().filter(|other| other.id == service.id).count() as u128;
             scarce.push(Scarcity { demand, blocks: nodes.iter().map(free).collect() });

@@ -15,6 +15,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
+use crate::id::{NodeId, ServiceId};
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
@@ -28,7 +29,7 @@ fn unsatisfied<'a>(node: &Node, constraints: &'a [String]) -> Option<&'a String>
 
 /// Returns the constraints of a service that no node satisfies, each with the spelling that a node does satisfy, if
 /// only the spelling is wrong.
-pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<String, Node>) -> Vec<(&'a str, Option<String>)> {
+pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<NodeId, Node>) -> Vec<(&'a str, Option<String>)> {
     let fits_none = |constraint: &&String| !nodes.values().any(|node| constraint::holds(node, constraint));
     let spelled = |constraint: &'a String| (constraint.as_str(), constraint::spelling(constraint, nodes.values()));
     service.constraints.iter().filter(fits_none).map(spelled).collect()
@@ -123,9 +124,9 @@ struct ServiceLoad {
 #[derive(Debug, Default)]
 struct NodeLoad<'a> {
     reserved: Resources,
-    services: BTreeMap<&'a str, ServiceLoad>,
+    services: BTreeMap<&'a ServiceId, ServiceLoad>,
     /// The services that publish a port on the node, by id.
-    ports: BTreeMap<&'a HostModePort, Vec<&'a str>>,
+    ports: BTreeMap<&'a HostModePort, Vec<&'a ServiceId>>,
 }
 
 /// The treatment of a service's own tasks while a node is judged for another one of them.
@@ -140,7 +141,7 @@ pub enum OwnTasks {
 /// The load of all nodes, by the tasks that are known and should keep running. Tasks that are not known could only
 /// fill the nodes further, so a refusal is certain.
 #[derive(Debug, Default)]
-pub struct NodeLoads<'a>(BTreeMap<&'a str, NodeLoad<'a>>);
+pub struct NodeLoads<'a>(BTreeMap<&'a NodeId, NodeLoad<'a>>);
 
 impl<'a> NodeLoads<'a> {
     /// Adds up the tasks of all services that are to stay.
@@ -155,7 +156,7 @@ impl<'a> NodeLoads<'a> {
     }
 
     fn of(services: impl Iterator<Item = (&'a Service, &'a [Task])>, with_stopping: bool) -> Self {
-        let mut loads: BTreeMap<&str, NodeLoad<'a>> = BTreeMap::new();
+        let mut loads: BTreeMap<&NodeId, NodeLoad<'a>> = BTreeMap::new();
         for (service, tasks) in services {
             // A task of a global service has its node from the start, but takes no room there while it is pending.
             let takes = |task: &&Task| {
@@ -193,7 +194,7 @@ impl<'a> NodeLoads<'a> {
 
     /// Returns the number of tasks of a service on a node.
     pub(crate) fn tasks(&self, node: &Node, service: &Service) -> u64 {
-        let own = self.0.get(node.id.as_str()).and_then(|load| load.services.get(service.id.as_str()));
+        let own = self.0.get(&node.id).and_then(|load| load.services.get(&service.id));
         own.map_or(0, |own| own.tasks)
     }
 
@@ -219,7 +220,7 @@ impl<'a> NodeLoads<'a> {
         let plugins = needs.plugins.iter().filter(|plugin| lacks(node, plugin)).cloned().map(Refusal::Plugin);
         let constraints = service.constraints.iter().filter(|constraint| !constraint::holds(node, constraint));
         let platform = (!admits(places, node)).then_some(Refusal::Platform);
-        let by_others = move |by: &str| own == OwnTasks::Stay || by != service.id;
+        let by_others = move |by: &ServiceId| own == OwnTasks::Stay || by != &service.id;
         let ports = needs.ports.iter().filter(move |port| self.publishers(node, port).any(by_others));
         let is_full = needs.max_per_node > 0 && self.present(node, service, own) >= needs.max_per_node;
         unavailable
@@ -246,9 +247,9 @@ impl<'a> NodeLoads<'a> {
     /// Returns how many further tasks the resources of a node allow, and what the first one lacks.
     fn resources_for(&self, node: &Node, service: &Service, own: OwnTasks) -> (u64, Vec<Shortage>) {
         let Some(offered) = &node.offer.resources else { return (u64::MAX, Vec::new()) };
-        let load = self.0.get(node.id.as_str());
+        let load = self.0.get(&node.id);
         let mut used = load.map(|load| load.reserved.clone()).unwrap_or_default();
-        if let (Some(mine), OwnTasks::Leave) = (load.and_then(|load| load.services.get(service.id.as_str())), own) {
+        if let (Some(mine), OwnTasks::Leave) = (load.and_then(|load| load.services.get(&service.id)), own) {
             used.remove(&mine.reserved);
         }
         offered.room(&used, &service.needs.reserved)
@@ -256,32 +257,32 @@ impl<'a> NodeLoads<'a> {
 
     /// Returns the resources that tasks reserve on a node; `None` if it has no tasks.
     pub(crate) fn reserved(&self, node: &Node) -> Option<&Resources> {
-        self.0.get(node.id.as_str()).map(|load| &load.reserved)
+        self.0.get(&node.id).map(|load| &load.reserved)
     }
 
     /// Returns the resources that no task reserves on a node; `None` if the node reports none.
     pub(crate) fn free(&self, node: &Node) -> Option<Resources> {
         let mut free = node.offer.resources.clone()?;
-        if let Some(load) = self.0.get(node.id.as_str()) {
+        if let Some(load) = self.0.get(&node.id) {
             free.remove(&load.reserved);
         }
         Some(free)
     }
 
     /// Iterates over the services with tasks on a node, by id, with what these reserve there.
-    pub(crate) fn reserved_by(&self, node: &Node) -> impl Iterator<Item = (&'a str, &Resources)> {
-        let services = self.0.get(node.id.as_str()).into_iter().flat_map(|load| &load.services);
+    pub(crate) fn reserved_by(&self, node: &Node) -> impl Iterator<Item = (&'a ServiceId, &Resources)> {
+        let services = self.0.get(&node.id).into_iter().flat_map(|load| &load.services);
         services.map(|(service, load)| (*service, &load.reserved))
     }
 
     /// Iterates over the services that publish a port on a node, by id.
-    pub(crate) fn publishers(&self, node: &Node, port: &HostModePort) -> impl Iterator<Item = &'a str> {
-        self.0.get(node.id.as_str()).and_then(|load| load.ports.get(port)).into_iter().flatten().copied()
+    pub(crate) fn publishers(&self, node: &Node, port: &HostModePort) -> impl Iterator<Item = &'a ServiceId> {
+        self.0.get(&node.id).and_then(|load| load.ports.get(port)).into_iter().flatten().copied()
     }
 
     /// Returns the number of a service's tasks on a node that count towards its maximum.
     pub(crate) fn present(&self, node: &Node, service: &Service, own: OwnTasks) -> u64 {
-        let mine = self.0.get(node.id.as_str()).and_then(|load| load.services.get(service.id.as_str()));
+        let mine = self.0.get(&node.id).and_then(|load| load.services.get(&service.id));
         if own == OwnTasks::Stay { mine.map_or(0, |mine| mine.tasks) } else { 0 }
     }
 }

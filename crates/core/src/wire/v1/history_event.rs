@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::history::TimelineEntry;
+use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
 use crate::swarm::SpecDifference;
 use crate::time::Time;
@@ -82,7 +83,7 @@ pub struct TimelineEvent {
     /// The author, as far as it is known; empty if it is not, or if there is none.
     pub by: String,
     /// The id of the change; `null` if it was none of pinnace.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
 }
 
 impl From<&TimelineEntry<'_>> for TimelineEvent {

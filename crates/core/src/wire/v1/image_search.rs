@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::id::ChangeId;
 use crate::image::{Digest, digest_of};
 use crate::image_search::{ImageUse, NewerBuild, UndecidedImage};
 use crate::time::Time;
@@ -57,7 +58,7 @@ pub struct FoundImage {
     /// The operator or client that brought it; `null` if that is not known.
     pub by: Option<String>,
     /// The id of the change that brought it.
-    pub change: Option<String>,
+    pub change: Option<ChangeId>,
     /// Whether its tag names a newer build now: `yes`, `no` or `unknown`.
     pub newer_build: String,
     /// The reason why that is unknown.

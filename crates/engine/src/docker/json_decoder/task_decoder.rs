@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 use super::super::clock_offset::entered;
 use super::placement_inputs;
 use crate::docker::spec_fields;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash};
 use pinnace_core::time::Time;
@@ -115,7 +116,7 @@ pub(in crate::docker) struct TaskDecoder<'a> {
     /// The messages and errors by their JSON.
     texts: HashMap<&'a str, ArcStr>,
     /// The ids of the services, which their tasks share.
-    services: HashMap<String, ArcStr>,
+    services: HashMap<String, ServiceId>,
 }
 
 /// What a task's template says.
@@ -164,9 +165,9 @@ impl<'a> TaskDecoder<'a> {
         let created = body.created_at.time();
         Some(Task {
             id: body.id?,
-            service: self.services.entry(body.service).or_insert_with_key(|id| id.into()).clone(),
+            service: self.services.entry(body.service).or_insert_with_key(|id| id.as_str().into()).clone(),
             slot: body.slot.read().filter(|slot| *slot > 0),
-            node: Some(body.node.text().into_owned()).filter(|node| !node.is_empty()),
+            node: Some(NodeId::from(&*body.node.text())).filter(|node| !node.is_empty()),
             image,
             places,
             reserved,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use pinnace_core::check::running_image_checks;
 use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::history::{TimelineEntry, in_force};
+use pinnace_core::id::ServiceId;
 use pinnace_core::journal::GroupHistory;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Node, Service, member_of};
@@ -133,7 +134,7 @@ fn findings(model: &Model) -> Vec<(GroupKey, Finding)> {
         digest.is_empty() || looked_up.contains(tag) || model.cluster().drifted.contains_key(&service.id)
     };
     // A large swarm has many groups about which nothing can be said yet.
-    let has_some = |(group, _): &(&GroupKey, &[String])| {
+    let has_some = |(group, _): &(&GroupKey, &[ServiceId])| {
         (has_versions && group.kind == GroupKind::Database) || one.world.members(group).any(is_known)
     };
     let of = |(group, _): (&GroupKey, _)| {

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::iter;
 
 use pinnace_core::fuzzy::Fuzzy;
+use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::GroupKey;
 
 use crate::action::Action;
@@ -72,13 +73,13 @@ pub enum PaletteTarget {
     /// Moves the cursor of the fleet to a group.
     Group(GroupKey),
     /// Opens a service, by id.
-    Service(String),
+    Service(ServiceId),
     /// Opens a node, by id.
-    Node(String),
+    Node(NodeId),
     /// Shows another cluster.
     Cluster(ClusterId),
     /// Opens a change of a group, by id.
-    Change(GroupKey, String),
+    Change(GroupKey, ChangeId),
     /// Shows a finding in full, and names what it concerns.
     Finding(Box<pinnace_core::finding::Finding>),
     /// Shows another cluster, and opens something there.
@@ -285,12 +286,12 @@ mod tests {
     use super::*;
 
     fn palette(typed: &str) -> Palette {
-        let service = |name: &str| PaletteEntry::new(PaletteTarget::Service(name.to_owned()), name);
+        let service = |name: &str| PaletteEntry::new(PaletteTarget::Service(name.to_owned().into()), name);
         let mut palette = Palette::new(vec![
             PaletteEntry::new(PaletteTarget::Action(Action::History), "history").also(&["all changes"]),
             service("shop_web_history"),
             service("shop_api"),
-            PaletteEntry::new(PaletteTarget::Node("a".to_owned()), "mgr-1"),
+            PaletteEntry::new(PaletteTarget::Node("a".into()), "mgr-1"),
         ]);
         palette.edit(|line| *line = LineInput::new(typed));
         palette
@@ -316,7 +317,7 @@ mod tests {
 
     #[test]
     fn the_list_is_bounded_and_counts_the_rest() {
-        let service = |at: usize| PaletteEntry::new(PaletteTarget::Service(at.to_string()), format!("web-{at}"));
+        let service = |at: usize| PaletteEntry::new(PaletteTarget::Service(at.to_string().into()), format!("web-{at}"));
         let mut palette = Palette::new((0..250).map(service).collect());
         palette.edit(|line| line.insert('w'));
         assert_eq!((palette.listed().len(), palette.left_out()), (100, 150));

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history;
 use pinnace_core::history::{Pullable, RollbackCandidate, earlier, wants_of};
+use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{Goal, RollbackChoice, Scope};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -32,7 +33,7 @@ use crate::{layout, motion};
 pub struct CandidatesState {
     pub cluster: ClusterId,
     /// The service's id.
-    pub service: String,
+    pub service: ServiceId,
     /// The service's name, kept so that it is known after the service is removed.
     pub name: String,
     pub group: GroupKey,
@@ -212,7 +213,7 @@ impl Screen for CandidatesState {
         }
     }
 
-    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<String> {
+    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<ServiceId> {
         vec![self.service.clone()]
     }
 

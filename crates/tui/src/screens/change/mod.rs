@@ -8,12 +8,15 @@ use std::collections::BTreeSet;
 use pinnace_core::admission::{Consent, Request, admit};
 use pinnace_core::change::{
     CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, Question as Put, contradicted,
-    edited_by_others, image_at, offer, unit_name,
+    edited_by_others, offer,
 };
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::failed_here;
+use pinnace_core::id::{ChangeId, ServiceId};
+use pinnace_core::image::image_at;
 use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, UnitState};
-use pinnace_core::plan::{Plan, Scope, TaskForecast, UnitAction};
+use pinnace_core::plan::{Plan, Scope, Step, TaskForecast, UnitAction, Values};
+use pinnace_core::problem::Problem;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::default_policy;
@@ -26,7 +29,7 @@ use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::config::Theme;
 use crate::model::Model;
-use crate::model::changes::{ChangeId, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find, in_full};
+use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLog, LocalChange, StopRequest, find};
 use crate::model::clusters::ClusterId;
 use crate::model::selection::{FixSource, Selection};
 use crate::model::unavailable::Unavailable;
@@ -60,7 +63,7 @@ fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand
     };
     let asking = seen.progress.asking.as_ref();
     match order {
-        OperatorCommand::RollBack if seen.plan.is_some_and(Plan::removes_nodes) => {
+        OperatorCommand::RollBack if seen.plan.is_some_and(Plan::is_irreversible) => {
             Err(Unavailable::Obstacle(NO_RETURN.to_owned()))
         }
         OperatorCommand::RollBack if asking.is_some() && !seen.edited.is_empty() && !is_offered(order, &seen) => {
@@ -81,7 +84,7 @@ pub struct ChangeScreenState {
     pub cluster: ClusterId,
     pub group: GroupKey,
     /// The change shown.
-    pub id: ChangeId,
+    pub id: ChangeKey,
     /// The index of the unit that the operator chose; `None` follows the unit that needs attention.
     pub unit: Option<usize>,
     /// The log of the first task that failed in that unit.
@@ -94,13 +97,13 @@ pub struct ChangeScreenState {
 
 impl ChangeScreenState {
     /// Makes the screen of a change, which follows the unit that needs attention.
-    pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeId) -> Self {
+    pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
         Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None }
     }
 
     /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
     pub(crate) fn takeover<'a>(&'a self, seen: &'a ShownChange<'a>, order: OperatorCommand) -> Option<Request<'a>> {
-        let ChangeId::Change(change) = &self.id else { return None };
+        let ChangeKey::Change(change) = &self.id else { return None };
         seen.is_left_open().then_some(Request::TakeOver { change, plan: seen.plan?, progress: &seen.progress, order })
     }
 
@@ -158,7 +161,7 @@ pub struct ShownChange<'a> {
     /// The units whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: BTreeSet<usize>,
     /// The ids of the services that needed attention when this console requested the change.
-    pub troubled_before: Option<&'a BTreeSet<String>>,
+    pub troubled_before: Option<&'a BTreeSet<ServiceId>>,
 }
 
 impl ShownChange<'_> {
@@ -193,14 +196,15 @@ impl ShownChange<'_> {
     }
 
     /// Returns whether a service needed attention when the change began, as far as this console or the plan knows.
-    pub(crate) fn needed_attention_before(&self, service: &String) -> bool {
+    pub(crate) fn needed_attention_before(&self, service: &ServiceId) -> bool {
         if let Some(known) = self.troubled_before {
             return known.contains(service);
         }
         let mut units = self.plan.into_iter().flat_map(|plan| &plan.units);
         units.any(|unit| {
             let was_failing = |task: &TaskForecast| task.service_id == *service && task.was_failing;
-            (unit.service_id == *service && unit.from_failed) || unit.tasks.iter().any(was_failing)
+            unit.service().is_some_and(|of| of.id == service && of.fared.failed)
+                || unit.forecast().iter().any(was_failing)
         })
     }
 
@@ -221,7 +225,7 @@ impl ShownChange<'_> {
 
 /// Returns whether a plan brings any service back to what it ran before, and not to what a rollback replaced.
 fn returns(plan: &Plan) -> bool {
-    plan.active().any(|(_, unit)| unit.action == UnitAction::Rollback && !unit.undoes_rollback)
+    plan.active().any(|(_, unit)| unit.action == UnitAction::Rollback && !unit.undoes_rollback())
 }
 
 /// Returns whether an order differs from keeping everything as it is: if nothing is left to update or to roll back, it only
@@ -230,7 +234,7 @@ pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> boo
     match order {
         OperatorCommand::Continue => !describe(order, shown).contains("end the change"),
         OperatorCommand::RollBack => {
-            !shown.plan.is_some_and(Plan::removes_nodes) && !describe(order, shown).contains("end the change")
+            !shown.plan.is_some_and(Plan::is_irreversible) && !describe(order, shown).contains("end the change")
         }
         _ => true,
     }
@@ -282,8 +286,8 @@ impl Screen for ChangeScreenState {
         let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
         selection.change = match &self.id {
-            ChangeId::Change(change) => Some(change.clone()),
-            ChangeId::Plan(_) => None,
+            ChangeKey::Change(change) => Some(change.clone()),
+            ChangeKey::Plan(_) => None,
         };
         selection.fix = match &shown {
             Some(seen) if seen.progress.ended.as_ref().is_some_and(|(ended, _)| *ended != ChangeState::Done) => {
@@ -293,7 +297,7 @@ impl Screen for ChangeScreenState {
         };
         let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
         match self.unit.or(seen.focus()).and_then(|at| plan.units.get(at)) {
-            Some(unit) => selection.with_service(one, &unit.service_id, &unit.service).with_image_after(plan, unit),
+            Some(unit) => selection.with_step(one, unit).with_image_after(plan, unit),
             None => selection,
         }
     }
@@ -332,8 +336,8 @@ impl Screen for ChangeScreenState {
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
             Action::Copy => {
                 let id = match &self.id {
-                    ChangeId::Change(id) => id.to_string(),
-                    ChangeId::Plan(id) => id.clone(),
+                    ChangeKey::Change(id) => id.to_string(),
+                    ChangeKey::Plan(id) => id.clone(),
                 };
                 copy(model, &id, effects);
             }
@@ -375,7 +379,7 @@ impl Screen for ChangeScreenState {
             // No file describes nodes.
             Action::CopyFix => is_possible || plan().is_none_or(|plan| plan.group.kind != GroupKind::Nodes),
             Action::Rollback => {
-                (is_possible || !plan().is_some_and(Plan::removes_nodes))
+                (is_possible || !plan().is_some_and(Plan::is_irreversible))
                     && self.offers(model, OperatorCommand::RollBack)
             }
             // A change that is over takes no orders.
@@ -393,9 +397,9 @@ impl Screen for ChangeScreenState {
     fn receive(&mut self, model: &mut Model, msg: &mut Msg) {
         match msg {
             Msg::ChangeStarted { cluster, plan, change }
-                if self.cluster == *cluster && self.id == ChangeId::Plan(plan.clone()) =>
+                if self.cluster == *cluster && self.id == ChangeKey::Plan(plan.clone()) =>
             {
-                self.id = ChangeId::Change(change.clone());
+                self.id = ChangeKey::Change(change.clone());
             }
             Msg::TaskLog { task, lines }
                 if let Some(failed) = self.failed.as_mut().filter(|failed| failed.task == *task) =>
@@ -424,7 +428,7 @@ impl Screen for ChangeScreenState {
         }
     }
 
-    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
         model.clusters[cluster].world.member_ids(&self.group).to_vec()
     }
 
@@ -456,7 +460,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
         _ if order == OperatorCommand::RollBack => "Roll this change back?".to_owned(),
         (Some(Put::Failed { unit } | Put::Superseded { unit } | Put::Stuck { unit }), _) => {
-            let unit = seen.plan.and_then(|plan| plan.units.get(*unit)).map(unit_name).unwrap_or_default();
+            let unit = seen.plan.and_then(|plan| plan.units.get(*unit)).map(Step::short_name).unwrap_or_default();
             format!("Continue past {unit}?")
         }
         _ => "Continue?".to_owned(),
@@ -479,9 +483,9 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
 /// Returns the images that undoing a rollback would bring back, and that failed in their services.
 fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
     let Some(world) = model.clusters.get(screen.cluster).map(|one| &one.world) else { return BTreeSet::new() };
-    let units = seen.plan.into_iter().flat_map(|plan| plan.active().map(|(_, unit)| unit));
+    let units = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
     let failed = units.filter(|unit| {
-        let service = world.services.get(&unit.service_id);
+        let service = world.services.get(unit.id);
         service.is_some_and(|service| failed_here(world, &screen.group, service, &unit.from.image))
     });
     failed.map(|unit| image_at(&unit.from.image)).collect()
@@ -490,7 +494,7 @@ fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'
 /// Sends an order to the running change; an unfinished change is taken over with this order.
 pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: OperatorCommand, effects: &mut Vec<Effect>) {
     let Some(seen) = shown(model, screen) else { return };
-    let ChangeId::Change(change) = screen.id.clone() else { return };
+    let ChangeKey::Change(change) = screen.id.clone() else { return };
     if !seen.is_left_open() {
         effects.push(Effect::OperatorCommand { cluster: screen.cluster, change, order });
         return;
@@ -510,7 +514,7 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
     effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
 }
 
-fn resumed(seen: &ShownChange<'_>, change: &str, now: pinnace_core::time::Time) -> Option<LocalChange> {
+fn resumed(seen: &ShownChange<'_>, change: &ChangeId, now: pinnace_core::time::Time) -> Option<LocalChange> {
     let plan = seen.plan?.clone();
     let progress = seen
         .entry
@@ -540,8 +544,8 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     let cluster = model.clusters.get(screen.cluster)?;
     let (history, offset) = (cluster.world.history(&screen.group), model.offset);
     let entry = match &screen.id {
-        ChangeId::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
-        ChangeId::Plan(_) => None,
+        ChangeKey::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
+        ChangeKey::Plan(_) => None,
     };
     if let Some(local) = find(&cluster.local_changes, &screen.id) {
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
@@ -601,14 +605,14 @@ fn failed_unit(model: &Model, screen: &ChangeScreenState) -> Option<usize> {
 /// Returns the first known task that ran and failed with the image that the unit brings.
 fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Option<FailedTaskLog> {
     let seen = shown(model, screen)?;
-    let planned = seen.plan?.units.get(unit)?;
+    let planned = seen.plan?.units.get(unit)?.service()?;
     let began = seen.progress.begun;
     let world = &model.clusters.get(screen.cluster)?.world;
     let is_its = |task: &&Task| {
         // A task without an exit code has no container, and so no log.
         task.failed() && task.exit_code.is_some() && task.image == planned.to.image && task.since >= began
     };
-    let tasks = world.tasks(&planned.service_id);
+    let tasks = world.tasks(planned.id);
     let task = tasks.iter().filter(is_its).min_by_key(|task| task.since)?;
     let is_first = tasks.iter().any(|other| other.slot == task.slot && other.created < began);
     let node = task.node.as_ref().and_then(|node| world.nodes.get(node)).map(|node| clean(&node.hostname));
@@ -624,11 +628,11 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     let mut lines = Vec::new();
     let planned = seen.plan.and_then(|plan| plan.units.get(at));
     if let Some(planned) = planned {
-        let (from, to) = in_full(planned);
+        let Values { from, to } = planned.values(clean);
         lines.extend([format!("from     {from}"), format!("to       {to}")]);
     }
     lines.push(format!("state    {}", unit.state.label()));
-    if let Some((why, hint)) = &unit.failure {
+    if let Some(Problem { why, hint }) = &unit.failure {
         lines.extend([format!("failed   {}", clean(why)), format!("hint     {}", clean(hint))]);
     }
     for (name, text) in [("engine", &unit.update), ("pending", &unit.waits)] {
@@ -640,6 +644,6 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
-    let title = planned.map_or_else(|| format!("unit {}", at + 1), |unit| clean(&unit.service));
+    let title = planned.map_or_else(|| format!("unit {}", at + 1), |unit| clean(&unit.name));
     Some(TextDialog { title, lines, top: 0 })
 }

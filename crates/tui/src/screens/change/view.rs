@@ -13,9 +13,11 @@ mod unit;
 use std::ops::Range;
 use std::time::Duration;
 
-use pinnace_core::change::{OperatorCommand, Question, image_at, stuck, unit_name};
+use pinnace_core::change::{OperatorCommand, Question, stuck};
+use pinnace_core::image::image_at;
 use pinnace_core::journal::UnitState;
-use pinnace_core::plan::{NodeAction, UnitAction as Doing, plural};
+use pinnace_core::plan::{NodeAction, Step, UnitAction, plural};
+use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::time::age;
@@ -27,7 +29,7 @@ use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::layout::{ScreenArea, rect};
 use crate::model::advance::{ChangeAdvance, WHOLE};
-use crate::model::changes::{ChangeStage, StopRequest, find, target};
+use crate::model::changes::{ChangeStage, StopRequest, find};
 use crate::model::{Model, unfinished_changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, select, window};
@@ -97,7 +99,7 @@ impl<'a> ChangeView<'a> {
 
     fn does(&self, at: usize) -> bool {
         let unit = self.seen.plan.and_then(|plan| plan.units.get(at));
-        unit.is_none_or(|unit| matches!(unit.action, Doing::Rollback | Doing::Update))
+        unit.is_none_or(|unit| matches!(unit.action, UnitAction::Rollback | UnitAction::Update))
     }
 
     /// Returns the noun for what the change edits.
@@ -126,7 +128,7 @@ impl<'a> ChangeView<'a> {
         if let (Some(begun), None) = (progress.begun, &progress.ended) {
             text = format!("{text} · {}", span(self.model.now.since(begun)));
         }
-        let what = self.seen.plan.map(|plan| format!(" · {}", target(plan))).unwrap_or_default();
+        let what = self.seen.plan.map(|plan| format!(" · {}", plan.aim())).unwrap_or_default();
         let mut pen = self.pen();
         pen.gap(1).put(StyleRole::Title, &format!("change of {} {}", group.kind.as_str(), clean(&group.name)));
         let most = pen.room().saturating_sub(width(&text) + 2);
@@ -215,12 +217,12 @@ impl<'a> ChangeView<'a> {
         };
         let unit = |at: &usize| {
             let unit = self.seen.plan.and_then(|plan| plan.units.get(*at));
-            unit.map_or_else(|| format!("unit {}", at + 1), unit_name)
+            unit.map_or_else(|| format!("unit {}", at + 1), Step::short_name)
         };
         let runs = |at: &usize| {
             let state = self.seen.progress.units.get(*at).map(|unit| unit.state);
             let from = self.seen.plan.and_then(|plan| plan.units.get(*at));
-            let from = from.map(|unit| unit.value_edit().map_or_else(|| image_at(&unit.from.image), |(from, _)| from));
+            let from = from.map(|unit| unit.values(image_at).from);
             match (state, from) {
                 (Some(UnitState::RolledBack), Some(from)) => format!(" and was rolled back to {from}"),
                 _ => String::new(),
@@ -250,14 +252,14 @@ impl<'a> ChangeView<'a> {
             Question::Failed { unit } | Question::Superseded { unit } => {
                 said(unit).and_then(|unit| unit.failure.clone())
             }
-            Question::Stuck { unit } => said(unit).map(|unit| (unit.waits.clone(), stuck(&unit.waits).to_owned())),
+            Question::Stuck { unit } => said(unit).map(|unit| Problem::new(&unit.waits, stuck(&unit.waits))),
             Question::RollbackFailed | Question::Stopped | Question::StepPause => None,
         };
         let edited = match question {
             Question::Failed { unit } => self.seen.edited.get(unit),
             _ => None,
         };
-        if let Some((why, hint)) = told {
+        if let Some(Problem { why, hint }) = told {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // The hint is about what another client replaced.
             if edited.is_none() {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
 use pinnace_core::check::running_image_checks::is_concerned;
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
 use pinnace_core::world::{ConnectionState, World};
@@ -25,8 +26,8 @@ use pinnace_core::time::Time;
 /// service or node is deleted: without them, the next key would act on the row under the cursor, which nobody meant.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Marks {
-    pub services: BTreeSet<String>,
-    pub nodes: BTreeSet<String>,
+    pub services: BTreeSet<ServiceId>,
+    pub nodes: BTreeSet<NodeId>,
 }
 
 impl Marks {
@@ -297,7 +298,7 @@ fn build(
     fleet: &FleetState,
     cluster: ClusterId,
     cache: &RefCell<RowCache>,
-) -> (Vec<FleetRow>, Option<BTreeMap<String, String>>) {
+) -> (Vec<FleetRow>, Option<BTreeMap<ServiceId, String>>) {
     let one = &model.clusters[cluster];
     let (none, list) = (Folds::default(), fleet.list_of(cluster, model.active));
     let cursor = fleet.cursor.as_ref().filter(|_| cluster == model.active);

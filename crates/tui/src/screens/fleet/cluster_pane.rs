@@ -1,6 +1,7 @@
 //! The pane of the clusters, and jumps from elsewhere: to a group, and to another cluster.
 
 use pinnace_core::finding::Severity;
+use pinnace_core::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, NodeState};
 use pinnace_core::world::ConnectionState;
 
@@ -73,7 +74,7 @@ pub(crate) fn jump_to_group(model: &mut Model, fleet: &mut FleetState, group: &G
 }
 
 /// Moves the cursor to a service, by its id, and unfolds its group. A filter that hides it is cleared.
-pub(crate) fn jump_to_service(model: &mut Model, fleet: &mut FleetState, group: &GroupKey, id: &str) {
+pub(crate) fn jump_to_service(model: &mut Model, fleet: &mut FleetState, group: &GroupKey, id: &ServiceId) {
     jump_to_row(model, fleet, group, FleetRowId::Service(id.to_owned()));
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::plan::plural;
 use pinnace_core::swarm::{GroupKey, Node, Service};
 
@@ -80,7 +81,7 @@ fn marked<'a>(
 }
 
 /// Returns the ids of the marked services that still exist.
-pub(crate) fn services<'a>(model: &'a Model, fleet: &'a FleetState) -> impl Iterator<Item = &'a String> {
+pub(crate) fn services<'a>(model: &'a Model, fleet: &'a FleetState) -> impl Iterator<Item = &'a ServiceId> {
     marked_lists(model, fleet).flat_map(|(cluster, list)| {
         let services = &model.clusters[cluster].world.services;
         list.marks.services.iter().filter(|id| services.contains_key(*id))
@@ -113,14 +114,14 @@ pub(super) fn passes(model: &Model, fleet: &FleetState, cluster: ClusterId, serv
 }
 
 /// Returns the ids of a cluster's services that pass the filter.
-fn passing(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<String> {
+fn passing(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<ServiceId> {
     let services = model.clusters[cluster].world.services.values();
     services.filter(|service| passes(model, fleet, cluster, service)).map(|service| service.id.clone()).collect()
 }
 
 /// Returns the ids of a cluster's services that are marked together: those that pass the filter. A flat list leaves healthy ones
 /// out, which nobody means who marks all that it shows.
-fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &ClusterList) -> BTreeSet<String> {
+fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &ClusterList) -> BTreeSet<ServiceId> {
     if fleet.is_flat(model) {
         return list.rows.iter().filter_map(|row| row.service()?.service.clone()).collect();
     }
@@ -130,14 +131,14 @@ fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &Cl
 /// Returns the ids of the services that a row of a cluster stands for: its own, else those of its group or cluster that pass
 /// the filter. The heading of a cluster does not stand for rows above it, where a flat list has what is wrong. A line in place of
 /// others stands for the ones left out.
-fn services_of(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> BTreeSet<String> {
+fn services_of(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> BTreeSet<ServiceId> {
     let world = &model.clusters[cluster].world;
     let rows = || fleet.list_of(cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
-    let of_group = |group: &GroupKey| -> BTreeSet<String> {
+    let of_group = |group: &GroupKey| -> BTreeSet<ServiceId> {
         let passing = world.members(group).filter(|service| passes(model, fleet, cluster, service));
         passing.map(|service| service.id.clone()).collect()
     };
-    let listed = || rows().filter_map(|row| row.service()?.service.clone()).collect::<BTreeSet<String>>();
+    let listed = || rows().filter_map(|row| row.service()?.service.clone()).collect::<BTreeSet<ServiceId>>();
     match row {
         FleetRow::Cluster(_) => {
             let above = rows().take_while(|row| !matches!(row, FleetRow::Cluster(_)));
@@ -176,7 +177,7 @@ pub(crate) fn share(model: &Model, fleet: &FleetState, cluster: ClusterId, row: 
 pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<MarkCount> {
     let (mut all, mut deleted, mut hidden) = (0, 0, 0);
     for (cluster, list) in marked_lists(model, fleet).filter(|(_, list)| !list.marks.services.is_empty()) {
-        let listed: Option<BTreeSet<&String>> = fleet.is_flat(model).then(|| {
+        let listed: Option<BTreeSet<&ServiceId>> = fleet.is_flat(model).then(|| {
             let rows = list.rows.iter().filter_map(FleetRow::service);
             rows.filter_map(|row| row.service.as_ref()).collect()
         });
@@ -242,7 +243,7 @@ pub(crate) fn run(model: &mut Model, fleet: &mut FleetState, action: Action) {
     if fleet.pane == FocusedPane::Nodes {
         let (all, at) = (nodes(model, fleet), fleet.node);
         let ids = all.iter().enumerate().filter(|(index, _)| is_all || *index == at).map(|(_, node)| node.id.clone());
-        let ids: BTreeSet<String> = ids.collect();
+        let ids: BTreeSet<NodeId> = ids.collect();
         let next = all.get(at + 1).filter(|_| !is_all).map(|node| (at + 1, Some(node.id.clone())));
         let marks = &mut fleet.list.marks.nodes;
         let are_marked = ids.is_subset(marks);
@@ -288,7 +289,7 @@ fn next_row(model: &mut Model, fleet: &mut FleetState) {
 }
 
 /// Marks all of these; if all that the key stands for are marked already, removes their marks.
-fn toggle(marks: &mut BTreeSet<String>, ids: BTreeSet<String>, are_marked: bool) {
+fn toggle<Id: Ord>(marks: &mut BTreeSet<Id>, ids: BTreeSet<Id>, are_marked: bool) {
     if are_marked {
         marks.retain(|id| !ids.contains(id));
     } else {

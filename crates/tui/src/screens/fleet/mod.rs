@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::history::{condition_queries, drift};
+use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::Scope;
 use pinnace_core::registry::FactQuery;
@@ -155,7 +156,7 @@ pub struct FleetState {
     /// The index of the node under the cursor, in display order.
     pub node: usize,
     /// The id of that node: the cursor stays on it when the order changes.
-    pub node_id: Option<String>,
+    pub node_id: Option<NodeId>,
     /// The node whose details stand beside the list, with the report on it.
     pub node_details: Option<WatchedNode>,
 }
@@ -441,7 +442,7 @@ impl Screen for FleetState {
         self.listed.clone()
     }
 
-    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
         visible(model, self, cluster).filter_map(|row| row.service.clone()).collect()
     }
 
@@ -650,7 +651,7 @@ pub fn nodes<'a>(model: &'a Model, fleet: &'a FleetState) -> Vec<&'a Node> {
 fn details(model: &Model, fleet: &FleetState) -> TextDialog {
     let mut lines = Vec::new();
     let mut title = String::new();
-    let id = fleet.selection(model).service_id().map(str::to_owned);
+    let id = fleet.selection(model).service_id().cloned();
     if let (Some(row), Ok(id)) = (fleet.row().and_then(FleetRow::service), id) {
         title.clone_from(&row.name);
         lines.push(format!("image    {}", row.image));
@@ -731,7 +732,7 @@ fn of_details(model: &Model, fleet: &FleetState) -> BTreeSet<FactQuery> {
 
 /// Returns the newest change of a group with the id of the change whose record is needed and not read yet: the newest one, else that
 /// which set the pins in force.
-fn newest_unread(history: &GroupHistory) -> Option<(&ChangeEntry, String)> {
+fn newest_unread(history: &GroupHistory) -> Option<(&ChangeEntry, ChangeId)> {
     let newest = history.newest()?;
     if newest.record.is_none() && !history.is_gone(newest) {
         return Some((newest, newest.slot.change.clone()));

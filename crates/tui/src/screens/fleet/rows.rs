@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pinnace_core::history::drift;
+use pinnace_core::id::ServiceId;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::registry::Facts;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service};
@@ -33,7 +34,7 @@ pub enum FleetRowId {
     /// The heading of a group.
     Group(GroupKey),
     /// A service, by its id in the engine.
-    Service(String),
+    Service(ServiceId),
     /// A service that no longer exists, by its name.
     Missing(GroupKey, String),
     /// The line in place of a group's healthy services.
@@ -44,7 +45,7 @@ pub enum FleetRowId {
 
 impl FleetRowId {
     /// Returns the id of the row's service, if it has one.
-    pub(crate) fn service(&self) -> Option<&str> {
+    pub(crate) fn service(&self) -> Option<&ServiceId> {
         match self {
             Self::Service(id) => Some(id),
             Self::Cluster | Self::Group(_) | Self::Missing(..) | Self::More(_) | Self::Rest => None,
@@ -206,7 +207,7 @@ pub struct GroupRow {
 pub struct ServiceRow {
     pub group: GroupKey,
     /// The service's id in the engine; `None` for a missing service.
-    pub service: Option<String>,
+    pub service: Option<ServiceId>,
     /// The full name of the service.
     pub name: String,
     /// The member of the group: a database node, or the service itself.
@@ -344,7 +345,7 @@ pub struct FleetRowsInput<'a> {
 
 impl FleetRowsInput<'_> {
     /// Returns whether the cursor is on a service, by its id.
-    fn is_on(&self, service: &str) -> bool {
+    fn is_on(&self, service: &ServiceId) -> bool {
         self.kept.and_then(FleetRowId::service) == Some(service)
     }
 
@@ -362,7 +363,7 @@ pub fn build(view: &FleetRowsInput<'_>) -> Vec<FleetRow> {
 }
 
 /// Builds the rows like [`build`], and the drift of the whole cluster; without a filter from the same groups.
-pub(crate) fn build_with_drift(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, BTreeMap<String, String>) {
+pub(crate) fn build_with_drift(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, BTreeMap<ServiceId, String>) {
     let none = FleetFilter::default();
     let all = FleetRowsInput { filter: &none, ..*view };
     let groups = gather(&all);
@@ -598,7 +599,8 @@ mod tests {
     fn what_does_not_run_comes_first_whatever_runs_between_two_crashes() {
         let mut world = world(&[("a_part", "up"), ("b_loop", "up"), ("c_down", BAD), ("d_well", "up")]);
         let mut change = |name: &str, tasks: &dyn Fn(&Service) -> Vec<Task>| -> Vec<String> {
-            let service = Service { mode: ServiceMode::Replicated(2), ..world.services[&format!("{name}-id")].clone() };
+            let service =
+                Service { mode: ServiceMode::Replicated(2), ..world.services[format!("{name}-id").as_str()].clone() };
             let tasks = tasks(&service);
             world.apply(Observation::SomeServices(vec![service.clone()]), NOW);
             world.apply(Observation::Tasks { service: service.id, tasks }, NOW);

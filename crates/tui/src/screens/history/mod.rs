@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
+use pinnace_core::id::ChangeId;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnitState, UnwatchedTime};
-use pinnace_core::plan::{Plan, Scope, Unit};
+use pinnace_core::plan::{Plan, Scope, Step, Values};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
@@ -21,7 +22,7 @@ use crate::config::Theme;
 use crate::filter::TextFilter;
 use crate::layout::at_line;
 use crate::model::Model;
-use crate::model::changes::{ChangeId, in_full};
+use crate::model::changes::ChangeKey;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{PinDocRevision, SelectedImage, SelectedService, Selection};
 use crate::model::timeline::{HistoryScope, entries};
@@ -79,7 +80,7 @@ impl HistoryRow<'_> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum HistoryRowId {
     /// A change, by its id.
-    Change(String),
+    Change(ChangeId),
     /// An event, which has no id.
     Event(Box<ExternalEvent>),
     /// A time at which nobody watched.
@@ -94,8 +95,10 @@ fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
     let Some(change) = entry.change() else { return false };
     let labels = &change.slot.labels;
     let units = change.record.iter().flat_map(|record| &record.plan.units);
-    [&labels.group, &labels.why, &labels.sum, &change.slot.change].iter().any(|text| is_in(text))
-        || units.into_iter().any(|unit| unit.service.contains(word) || unit.to.image.contains(word))
+    [labels.group.as_str(), &labels.why, &labels.sum, &change.slot.change].iter().any(|text| is_in(text))
+        || units
+            .into_iter()
+            .any(|unit| unit.name.contains(word) || unit.service().is_some_and(|of| of.to.image.contains(word)))
 }
 
 /// The state of the history screen: the listed changes.
@@ -106,7 +109,7 @@ pub struct HistoryState {
     pub span: HistoryScope,
     pub filter: TextFilter,
     /// The ids of the changes whose units are shown.
-    pub open: BTreeSet<String>,
+    pub open: BTreeSet<ChangeId>,
     /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
     pub(crate) chosen: Option<HistoryRowId>,
     /// The first line shown.
@@ -164,7 +167,7 @@ impl HistoryState {
     }
 
     /// Makes the history of a whole cluster with the cursor on a change, and its units shown.
-    pub(crate) fn at_change(cluster: ClusterId, change: String) -> Self {
+    pub(crate) fn at_change(cluster: ClusterId, change: ChangeId) -> Self {
         let (open, chosen) = ([change.clone()].into(), Some(HistoryRowId::Change(change)));
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
     }
@@ -176,7 +179,7 @@ impl HistoryState {
         match chosen(model, self)? {
             TimelineEntry::Change(entry) => {
                 let group = entry.slot.group().filter(|_| !entry.slot.labels.state.is_terminal())?;
-                Some(Destination::Change { cluster, group, id: ChangeId::Change(entry.slot.change.clone()) })
+                Some(Destination::Change { cluster, group, id: ChangeKey::Change(entry.slot.change.clone()) })
             }
             TimelineEntry::Event(event) => match &event.what {
                 ExternalEventKind::Deployed { .. } => None,
@@ -254,7 +257,7 @@ impl Screen for HistoryState {
         let mut selection = Selection::new(self.cluster, missing);
         selection.change = entry.map(|entry| entry.slot.change.clone());
         selection.group = entry.and_then(|entry| entry.slot.group());
-        let active: Vec<&Unit> = record.iter().flat_map(|record| record.plan.active()).map(|(_, unit)| unit).collect();
+        let active: Vec<&Step> = record.iter().flat_map(|record| record.plan.active()).map(|(_, unit)| unit).collect();
         let mut unit = active.first().copied();
         match (&self.span, active.as_slice()) {
             (HistoryScope::Service(group, name), active) => {
@@ -262,9 +265,9 @@ impl Screen for HistoryState {
                 let id = service.map(|service| service.id.clone()).unwrap_or_default();
                 selection = selection.with_service(one, &id, name);
                 selection.group.get_or_insert_with(|| group.clone());
-                unit = active.iter().copied().find(|unit| unit.service == *name).or(unit);
+                unit = active.iter().copied().find(|unit| unit.name == *name).or(unit);
             }
-            (_, [unit]) => selection = selection.with_service(one, &unit.service_id, &unit.service),
+            (_, [unit]) => selection = selection.with_step(one, unit),
             _ => {}
         }
         let Some(record) = record else { return selection };
@@ -409,7 +412,7 @@ fn page(model: &Model) -> usize {
 
 /// Copies the record of the chosen change as JSON; its id, while the record is not read or no longer exists. An event is
 /// copied as a line of text.
-fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<String>, effects: &mut Vec<Effect>) {
+fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<ChangeId>, effects: &mut Vec<Effect>) {
     if let Some(entry @ (TimelineEntry::Event(_) | TimelineEntry::Gap(_))) = chosen(model, screen) {
         let at = entry.at().map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
         let parts = [
@@ -480,15 +483,15 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
 
 /// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.
 fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
-    let is_touched = |(at, _): &(usize, &Unit)| entry.unit_state(*at) != UnitState::Untouched;
-    let touched: BTreeMap<usize, &Unit> = plan.active().filter(is_touched).collect();
+    let is_touched = |(at, _): &(usize, &Step)| entry.unit_state(*at) != UnitState::Untouched;
+    let touched: BTreeMap<usize, &Step> = plan.active().filter(is_touched).collect();
     let mut lines = Vec::new();
     for unit in touched.values() {
-        let (from, to) = in_full(unit);
-        lines.extend([String::new(), clean(&unit.service), format!("  from   {from}"), format!("  to     {to}")]);
+        let Values { from, to } = unit.values(clean);
+        lines.extend([String::new(), clean(&unit.name), format!("  from   {from}"), format!("  to     {to}")]);
     }
     let others = plan.units.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
-    let others: Vec<String> = others.map(|(_, unit)| clean(&unit.service)).collect();
+    let others: Vec<String> = others.map(|(_, unit)| clean(&unit.name)).collect();
     if !others.is_empty() {
         lines.extend([String::new(), format!("untouched: {}", others.join(", "))]);
     }

@@ -1,10 +1,9 @@
 //! The view of the history: time, outcome, group, effect, operator and reason of each change.
 
-use pinnace_core::change::unit_name;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::image::{apart, short};
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::plan::{Unit, plural};
+use pinnace_core::plan::{Step, Values, plural};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
 use ratatui::Frame;
@@ -147,23 +146,24 @@ fn note(text: &str, theme: &Theme, room: usize) -> Line<'static> {
     pen.line()
 }
 
-fn unit_line(entry: &ChangeEntry, at: usize, unit: &Unit, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+fn unit_line(entry: &ChangeEntry, at: usize, unit: &Step, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
     let unit_state = entry.unit_state(at);
     let (sign, role) = symbols::unit(unit_state, ascii(model));
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(18).put(role, sign).gap(1).column(role, unit_state.label(), 13);
-    pen.column(StyleRole::Text, &middle(&unit_name(unit), 21), 22);
+    pen.column(StyleRole::Text, &middle(&unit.short_name(), 21), 22);
     let images = (pen.room().saturating_sub(3) / 2).min(40);
-    if let Some((from, to)) = unit.value_edit() {
+    let Some(image) = unit.image() else {
+        let Values { from, to } = unit.values(clean);
         pen.put(StyleRole::Dim, &from).gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
         pen.put(StyleRole::Text, &to);
         return pen.line();
-    }
-    if unit.from.image == unit.to.image {
-        pen.put(StyleRole::Text, &format!("redeploy {}", middle(&clean(&short(&unit.to.image)), images)));
+    };
+    if image.keeps_image() {
+        pen.put(StyleRole::Text, &format!("redeploy {}", middle(&clean(&short(&image.to.image)), images)));
         return pen.line();
     }
-    let (from, to) = apart(&unit.from.image, &unit.to.image);
+    let (from, to) = apart(&image.from.image, &image.to.image);
     pen.put(StyleRole::Dim, &middle(&clean(&from), images));
     pen.gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
     pen.put(StyleRole::Text, &middle(&clean(&to), images));

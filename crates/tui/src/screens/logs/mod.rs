@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use pinnace_core::finding::Severity;
+use pinnace_core::id::ServiceId;
 use pinnace_core::logs::{LogGap, LogNews, LoggedTask, parse_since};
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
@@ -282,7 +283,7 @@ impl Screen for LogsState {
         }
     }
 
-    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<String> {
+    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<ServiceId> {
         self.subject.services.clone()
     }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use pinnace_core::check::SpannedFinding;
 use pinnace_core::finding::Severity;
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins;
 use pinnace_core::pins::{ImageOrigin, MANIFEST, PinDoc, PinScope, effective as core_effective};
@@ -548,7 +549,7 @@ impl Screen for PinsState {
         self.complete = self.complete.take().and_then(|list| completion::renewed(model, self, list, news.knowledge));
     }
 
-    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
         model.clusters[cluster].world.member_ids(&self.group).to_vec()
     }
 

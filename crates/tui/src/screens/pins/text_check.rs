@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use pinnace_core::check::SpannedFinding;
 use pinnace_core::finding::{Finding, gathered};
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::PinScope;
 use pinnace_core::registry::{Fact, FactQuery};
@@ -42,7 +43,7 @@ pub(crate) struct PinsPreview {
     /// The effective image of each service.
     pub images: Vec<EffectiveImageRow>,
     /// The id of the first service that each pin covers: each typed key asks for it, and a stack can have a thousand.
-    pub first_covered: BTreeMap<PinScope, String>,
+    pub first_covered: BTreeMap<PinScope, ServiceId>,
     /// The findings about the images that run now.
     pub running: Vec<Finding>,
     /// The queries that must be answered to check the text; `None` during the pause after an edit.

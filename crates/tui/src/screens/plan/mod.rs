@@ -8,18 +8,18 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pinnace_core::admission::{Consent, Freshness, Request};
+use pinnace_core::check;
 use pinnace_core::finding::{Code, Guess, Severity};
+use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{
-    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanKind, PlanOptions, RedeployImage, ReplicaTarget,
-    SavedPlan, Scope, Unit, UnitAction, UnitAction as Doing, UnitObject, UpdateOrderOption, at_most, identity, plan,
-    plural,
+    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, SavedPlan,
+    Scope, Step, StepKind, UnitAction, UpdateOrderOption, Values, identity, plan, plural,
 };
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::time::Time;
-use pinnace_core::{check, export};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -30,7 +30,7 @@ use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::config::Theme;
 use crate::model::Model;
-use crate::model::changes::{PauseMode, in_full, target};
+use crate::model::changes::PauseMode;
 use crate::model::clusters::{ClusterId, ClusterState, forget_image};
 use crate::model::selection::{FixSource, SelectedReplicas, Selection};
 use crate::model::unavailable::Unavailable;
@@ -39,8 +39,8 @@ use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDial
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, commands, resolve_common};
 
 /// Returns the services with a task on a node that a plan drains.
-fn on_nodes(plan: &Plan) -> Vec<String> {
-    let tasks = plan.units.iter().flat_map(|unit| &unit.tasks);
+fn on_nodes(plan: &Plan) -> Vec<ServiceId> {
+    let tasks = plan.units.iter().flat_map(Step::forecast);
     tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -220,7 +220,7 @@ impl PlanState {
             return;
         };
         units.swap(self.at, to);
-        self.manner.order = units.iter().map(|unit| unit.service_id.clone()).collect();
+        self.manner.order = units.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
         self.shown.plan.id = identity(&self.shown.plan);
         self.at = to;
         self.folded.clear();
@@ -267,9 +267,10 @@ const CONFIRMED: Duration = Duration::from_secs(5);
 /// Drops the facts about a goal's images that may be out of date, so that they are looked up again.
 pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
-    let mut images: BTreeSet<String> = draft.plan.units.iter().map(|unit| unit.to.image.clone()).collect();
+    let mut images: BTreeSet<String> =
+        draft.plan.units.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
     // The present image only says whether another one is the same build: what is known of it is good enough.
-    let present = draft.plan.units.iter().map(|unit| &unit.from.image);
+    let present = draft.plan.units.iter().filter_map(Step::service).map(|of| &of.from.image);
     images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
     if let Goal::Pins { group, text, .. } = goal {
         images.extend(check::images(group, &pinnace_core::pins::read(text), &one.world, &one.facts).into_keys());
@@ -283,58 +284,9 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     }
 }
 
-/// Summarizes the effect of a plan in one line.
-pub(crate) fn headline(plan: &Plan) -> String {
-    let active: Vec<&Unit> = plan.active().map(|(_, unit)| unit).collect();
-    let sum = |count: fn(&Unit) -> u64| active.iter().map(|unit| count(unit)).fold(0, u64::saturating_add);
-    let (starts, stays) =
-        (sum(|unit| unit.effect.restarts.saturating_add(unit.effect.starts)), sum(|unit| unit.effect.stays));
-    let ends = sum(|unit| unit.effect.ends);
-    if plan.has_nothing_to_do() {
-        return "nothing to do".to_owned();
-    }
-    if active.is_empty() {
-        let blocked = plan.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
-        return match blocked {
-            0 => "pins only: no service changes".to_owned(),
-            _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
-        };
-    }
-    if plan.kind == PlanKind::Nodes || active.iter().any(|unit| unit.object == UnitObject::Node) {
-        return format!("{}{}", plan.describe_nodes(), leaving(&active));
-    }
-    let count = active.len();
-    let tasks = |count: u64, verb: &str| {
-        let verb = if count == 1 { format!("{verb}s") } else { verb.to_owned() };
-        format!("{count} {} {verb}", plural(usize::try_from(count).unwrap_or(2), "task"))
-    };
-    let stays = if stays == 0 { String::new() } else { format!(", {}", tasks(stays, "stay")) };
-    let most = active.iter().map(|unit| unit.effect.at_most()).max().unwrap_or_default();
-    let effect = match (starts, ends) {
-        (0, 1..) => tasks(ends, "end"),
-        (0, 0) if stays.is_empty() => "no task runs".to_owned(),
-        _ => format!("{most}{starts} {} to start", plural(usize::try_from(starts).unwrap_or(2), "task")),
-    };
-    let ends = if starts > 0 && ends > 0 { format!(", {}", tasks(ends, "end")) } else { String::new() };
-    format!("{count} {} · {effect}{ends}{stays}", plural(count, "service"))
-}
-
-/// Describes how many tasks have to leave the nodes of a drain; empty for any other change of nodes.
-fn leaving(units: &[&Unit]) -> String {
-    if units.iter().all(|unit| unit.tasks.is_empty()) {
-        return String::new();
-    }
-    let sum = |count: fn(&Unit) -> u64| units.iter().map(|unit| count(unit)).sum::<u64>();
-    let (stop, stay) = (sum(|unit| unit.effect.restarts), sum(|unit| unit.effect.stays));
-    let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
-    let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
-    let most = units.iter().map(|unit| at_most(&unit.tasks)).max().unwrap_or_default();
-    format!(" · {most}{stop} {noun} to stop{stay}")
-}
-
 /// Formats the plan as `docker` commands, one line for each active unit.
 pub(crate) fn docker_lines(plan: &Plan) -> String {
-    let lines: Vec<_> = plan.active().map(|(_, unit)| export::docker_command(unit)).collect();
+    let lines: Vec<_> = plan.active().map(|(_, unit)| unit.command()).collect();
     lines.join("\n")
 }
 
@@ -389,21 +341,21 @@ impl Screen for PlanState {
         let selection = Selection { fix, ..selection };
         let named = || {
             let finding = plan.findings.get(self.at.checked_sub(plan.units.len())?)?;
-            plan.units.iter().find(|unit| finding.services.contains(&unit.service))
+            plan.units.iter().find(|unit| finding.services.contains(&unit.name))
         };
         match plan.units.get(self.at).or_else(named).or(plan.units.first()) {
-            Some(unit) if unit.object == UnitObject::Node => {
-                Selection { node: Some(unit.service_id.clone()), missing: Unavailable::NoService, ..selection }
+            Some(Step { kind: StepKind::Node(step), .. }) => {
+                Selection { node: Some(step.node.clone()), missing: Unavailable::NoService, ..selection }
             }
             Some(unit) => Selection {
                 replicas: match self.goal {
-                    Goal::Scale { .. } => SelectedReplicas::Planned(unit.replicas().map(|(_, to)| to)),
+                    Goal::Scale { .. } => SelectedReplicas::Planned(unit.replicas().map(|replicas| replicas.to)),
                     _ => SelectedReplicas::Fixed,
                 },
                 ..selection
             }
-            .with_scope(Scope::Service(unit.service.clone()))
-            .with_service(one, &unit.service_id, &unit.service)
+            .with_scope(Scope::Service(unit.name.clone()))
+            .with_step(one, unit)
             .with_image_after(plan, unit),
             None => selection,
         }
@@ -517,7 +469,7 @@ impl Screen for PlanState {
         self.clusters().into_iter().collect()
     }
 
-    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<String> {
+    fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
         if self.goal.group().kind == GroupKind::Nodes {
             return on_nodes(&self.shown.plan);
         }
@@ -530,7 +482,7 @@ impl Screen for PlanState {
     }
 
     fn images(&self) -> Vec<String> {
-        self.shown.plan.units.iter().map(|unit| unit.to.image.clone()).collect()
+        self.shown.plan.units.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {
@@ -565,7 +517,7 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
 /// Toggles an option of the plan, and plans again.
 fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let now = model.now;
-    let sends = plan.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
+    let sends = plan.shown.plan.image_updates().any(|placed| placed.image.credentials == CredentialOrigin::Operator);
     let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
     let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
     let replacing = if plan.manner.replacing == order { UpdateOrderOption::AsItIs } else { order };
@@ -600,17 +552,17 @@ fn details(screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
     let (title, lines) = match plan.units.get(screen.at) {
         Some(unit) => {
-            let (from, to) = in_full(unit);
+            let Values { from, to } = unit.values(clean);
             let mut lines = vec![
                 format!("action   {}", plan.action_label(unit)),
                 format!("from     {from}"),
                 format!("to       {to}"),
                 format!("member   {}", clean(&unit.member)),
-                format!("host     {}", clean(&unit.node)),
+                format!("host     {}", clean(&unit.hosts)),
             ];
             lines.extend(unit.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
-            lines.extend(unit.edits.iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
-            (clean(&unit.service), lines)
+            lines.extend(unit.edits().iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
+            (clean(&unit.name), lines)
         }
         None => match plan.findings.get(screen.at.saturating_sub(plan.units.len())) {
             Some(finding) => {
@@ -637,7 +589,7 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
     let what = if screen.has_others() {
         format!("{} groups, one after another", screen.each().filter(|plan| !plan.is_left_out()).count())
     } else {
-        target(&screen.shown.plan)
+        screen.shown.plan.aim()
     };
     let title = format!("Apply {count} {}: {what}?", plural(count, "unit"));
     lines.push(String::new());
@@ -648,33 +600,11 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
 /// Lists the services that applying leaves out, in a line of text.
 fn left_out(screen: &PlanState) -> Vec<String> {
     let units = screen.each().flat_map(|plan| &plan.shown.plan.units);
-    let blocked: Vec<_> = units.filter(|unit| unit.action == Doing::Blocked).collect();
+    let blocked: Vec<_> = units.filter(|unit| unit.action == UnitAction::Blocked).collect();
     if blocked.is_empty() {
         return Vec::new();
     }
-    let names = blocked.iter().map(|unit| clean(&unit.service)).collect::<Vec<_>>().join(", ");
+    let names = blocked.iter().map(|unit| clean(&unit.name)).collect::<Vec<_>>().join(", ");
     let count = blocked.len();
     vec![format!("Left out, because an error blocks {}: {names}", if count == 1 { "it" } else { "them" })]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_headline_counts_what_the_units_count() {
-        let headline = |effect: serde_json::Value| {
-            let image = serde_json::json!({"image": "", "digest": null});
-            let unit = serde_json::json!({"service": "a", "service_id": "a", "member": "a", "node": "", "action": "new",
-                "from": image, "to": image, "reasons": [], "rest": "", "effect": effect});
-            let plan = serde_json::json!({"v": 1, "id": "", "created": "", "group": "stack/s", "parent": 0, "kind": "pin",
-                "units": [unit], "findings": []});
-            headline(&serde_json::from_value(plan).unwrap())
-        };
-        let impact =
-            |restarts: u64, may_keep: bool| serde_json::json!({"restarts": restarts, "stays": 0, "may_keep": may_keep});
-        assert_eq!(headline(impact(3, true)), "1 service · up to 3 tasks to start");
-        assert_eq!(headline(impact(3, false)), "1 service · 3 tasks to start");
-        assert_eq!(headline(impact(0, false)), "1 service · no task runs");
-    }
 }

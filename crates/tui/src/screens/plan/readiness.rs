@@ -1,7 +1,7 @@
 //! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
-use pinnace_core::plan::{Goal, Plan, PlanKind, UnitAction as Doing, needs_stop_first};
+use pinnace_core::plan::{Goal, Plan, PlanKind, UnitAction, needs_stop_first};
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 
@@ -81,7 +81,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             Err(Unavailable::Stale)
         }
         // They are about the update of an image.
-        Action::Credentials | Action::StartFirst if plan.active().all(|(_, unit)| !unit.edits_image()) => {
+        Action::Credentials | Action::StartFirst if plan.image_updates().next().is_none() => {
             Err(Unavailable::NothingPlanned)
         }
         Action::Credentials | Action::StartFirst if screen.each().any(|one| !one.queries().is_empty()) => {
@@ -105,7 +105,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             Err(Unavailable::Obstacle("the cursor is on a finding, which has no place in the order".to_owned()))
         }
         Action::MoveUnitDown | Action::MoveUnitUp => {
-            let moves = plan.units.iter().filter(|unit| unit.action != Doing::None).count();
+            let moves = plan.units.iter().filter(|unit| unit.action != UnitAction::None).count();
             if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) }
         }
         _ => Ok(()),
@@ -115,11 +115,11 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 /// Returns whether a plan replaces tasks of a service that needs the order stop-first.
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     let Some(one) = model.clusters.get(screen.cluster) else { return false };
-    let units = screen.shown.plan.units.iter().filter(|unit| unit.action != Doing::None && unit.edits_image());
-    units.filter_map(|unit| one.world.services.get(&unit.service_id)).any(needs_stop_first)
+    let steps = screen.shown.plan.image_steps().filter(|placed| placed.step.action != UnitAction::None);
+    steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 
 /// Returns whether errors block every unit of a plan, so that there is nothing to acknowledge or to apply.
 pub(crate) fn is_blocked(plan: &Plan) -> bool {
-    plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == Doing::Blocked)
+    plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == UnitAction::Blocked)
 }

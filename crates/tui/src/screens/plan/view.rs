@@ -13,12 +13,12 @@ mod headline;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use pinnace_core::change::{image_at, unit_name};
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::history::describe;
+use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::{Plan, Unit, UnitAction, UnitObject};
+use pinnace_core::plan::{ImageStep, Plan, Step, UnitAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
 use ratatui::Frame;
@@ -124,9 +124,9 @@ impl PlanList {
     fn new(area: Rect, beside: bool, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
         let units = || screen.each().flat_map(|plan| &plan.shown.plan.units);
         let room = usize::from(area.width).saturating_sub(1);
-        let names = units().map(|unit| width(&unit_name(unit))).max().unwrap_or(0);
+        let names = units().map(|unit| width(&unit.short_name())).max().unwrap_or(0);
         let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
-        let actions = if units().any(|unit| unit.undoes_rollback) { 15 } else { 10 };
+        let actions = if units().any(|unit| unit.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
         let page =
             PlanView { model: model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
         let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
@@ -213,20 +213,20 @@ impl<'a> PlanView<'a> {
         items
     }
 
-    fn unit(&self, at: usize, unit: &Unit, lines: &mut Vec<Line<'static>>) {
+    fn unit(&self, at: usize, unit: &Step, lines: &mut Vec<Line<'static>>) {
         let role = match unit.action {
             UnitAction::None => StyleRole::Dim,
             UnitAction::Rollback | UnitAction::Update => StyleRole::Accent,
             UnitAction::Blocked => StyleRole::Failing,
         };
-        let name = unit_name(unit);
+        let name = unit.short_name();
         let mut pen = self.pen();
         let action = self.screen.shown.plan.action_label(unit);
         pen.gap(2).put(StyleRole::Dim, &format!("{:>2}", at + 1)).gap(2).column(role, action, self.actions);
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
-        let value = unit.value_edit();
-        let is_image = value.is_none();
-        let (from, to) = value.unwrap_or_else(|| (image_at(&unit.from.image), image_at(&unit.to.image)));
+
+        let is_image = unit.image().is_some();
+        let Values { from, to } = unit.values(image_at);
         if unit.action == UnitAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
             lines.push(pen.line());
@@ -235,7 +235,7 @@ impl<'a> PlanView<'a> {
         // Red and green are for images: `active` is not bad, and no replicas are not good.
         let (removed, added) =
             if is_image { (StyleRole::Removed, StyleRole::Added) } else { (StyleRole::Dim, StyleRole::Title) };
-        if is_image && unit.from.image == unit.to.image {
+        if unit.image().is_some_and(ImageStep::keeps_image) {
             pen.put(StyleRole::Text, &middle(&to, pen.room()));
         } else {
             let arrow = format!(" {} ", symbols::arrow(ascii(self.model)));
@@ -264,7 +264,7 @@ impl<'a> PlanView<'a> {
     }
 
     /// Adds the details of a unit, if they are listed below it.
-    fn opened(&self, at: usize, unit: &Unit, lines: &mut Vec<Line<'static>>) {
+    fn opened(&self, at: usize, unit: &Step, lines: &mut Vec<Line<'static>>) {
         // Beside the details, only what the operator unfolded is listed twice.
         let is_open =
             if self.beside { self.screen.folded.contains(&at) } else { self.screen.is_open(at, self.is_short) };
@@ -273,11 +273,11 @@ impl<'a> PlanView<'a> {
         }
     }
 
-    fn unit_details(&self, unit: &Unit, lines: &mut Vec<Line<'static>>) {
-        if unit.object == UnitObject::Node {
+    fn unit_details(&self, unit: &Step, lines: &mut Vec<Line<'static>>) {
+        if unit.service().is_none() {
             return self.node_details(unit, lines);
         }
-        let mut about = vec![format!("service {}", clean(&unit.service))];
+        let mut about = vec![format!("service {}", clean(&unit.name))];
         about.extend(unit.reasons.iter().map(|reason| clean(reason)));
         self.text(StyleRole::Dim, &about.join(" · "), lines);
         // It has no effect.
@@ -289,10 +289,9 @@ impl<'a> PlanView<'a> {
         if !first.is_empty() {
             self.text(StyleRole::Text, &clean(&first.join(" · ")), lines);
         }
-        // That a new image never ran is expected; for an image without its registry, the finding says it already.
-        let is_news = unit.lands.iter().any(|land| land.ran) || unit.action == UnitAction::Rollback;
-        if is_news && unit.unchecked.is_none() && !unit.lands.is_empty() {
-            self.text(StyleRole::Dim, &describe(&unit.lands, self.model.now), lines);
+
+        if let Some(lands) = unit.notable_lands() {
+            self.text(StyleRole::Dim, &describe(lands, self.model.now), lines);
         }
         if !rest.is_empty() {
             self.text(StyleRole::Dim, &clean(&rest.join(" · ")), lines);
@@ -300,7 +299,7 @@ impl<'a> PlanView<'a> {
     }
 
     /// Adds what a change of a node does: what happens to each of its tasks, the worst first, then the notes.
-    fn node_details(&self, unit: &Unit, lines: &mut Vec<Line<'static>>) {
+    fn node_details(&self, unit: &Step, lines: &mut Vec<Line<'static>>) {
         let indent = if self.room < 100 { 6 } else { INDENT };
         for line in unit.forecast_lines() {
             let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };

@@ -7,6 +7,7 @@ mod view;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::placement_diagnosis::{PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement};
 use pinnace_core::plan::Scope;
 use pinnace_core::registry::FactQuery;
@@ -71,7 +72,7 @@ impl ServiceTab {
 pub struct ServiceState {
     pub cluster: ClusterId,
     /// The service's id.
-    pub service: String,
+    pub service: ServiceId,
     /// The service's name, kept so that it is known after the service is removed.
     pub name: String,
     pub group: GroupKey,
@@ -89,7 +90,7 @@ pub struct ServiceState {
 
 impl ServiceState {
     /// Makes the screen of a service. It opens on the tab with the reason, if a task waits for a node.
-    pub(crate) fn new(world: &World, cluster: ClusterId, service: String, name: String, group: GroupKey) -> Self {
+    pub(crate) fn new(world: &World, cluster: ClusterId, service: ServiceId, name: String, group: GroupKey) -> Self {
         let tab = if waits_for_placement(world, &service) { ServiceTab::Placement } else { ServiceTab::Tasks };
         let scroll = ListState::default();
         Self { cluster, service, name, group, tab, scroll, order: None, placement: None, all_nodes: false }
@@ -244,7 +245,7 @@ impl Screen for ServiceState {
         self.placement = world.zip(service).map(|(world, service)| Arc::new(diagnose(world, service)));
     }
 
-    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<String> {
+    fn in_view(&self, _: &Model, _: ClusterId) -> Vec<ServiceId> {
         vec![self.service.clone()]
     }
 

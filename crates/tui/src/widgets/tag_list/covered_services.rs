@@ -6,6 +6,7 @@ use pinnace_core::history;
 use pinnace_core::history::{RunVerdict, evidence, failed_here};
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::{PinDoc, PinScope, covers};
+use pinnace_core::plan::Step;
 use pinnace_core::registry::tags::{self, CandidateInput, ProposalInput, ProposedImage};
 use pinnace_core::registry::{FactQuery, POSTGRES, VersionManifest};
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
@@ -44,7 +45,10 @@ impl<'a> CoveredServices<'a> {
         let (mut ran, mut failed) = (BTreeSet::new(), BTreeSet::new());
         for service in &self.services {
             let records = world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-            let units = records.flat_map(|record| &record.plan.units).filter(|unit| unit.service_id == service.id);
+            let units = records
+                .flat_map(|record| &record.plan.units)
+                .filter_map(Step::service)
+                .filter(|of| *of.id == service.id);
             let mut texts: BTreeSet<&str> = world.tasks(&service.id).iter().map(|task| task.image.as_str()).collect();
             texts.extend(units.flat_map(|unit| [unit.from.image.as_str(), unit.to.image.as_str()]));
             texts.extend(service.previous.iter().map(|places| places.image.as_str()));

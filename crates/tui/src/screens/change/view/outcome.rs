@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::{Question, contradiction_note, image_at};
+use pinnace_core::change::{Question, contradiction_note};
 use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::image::image_at;
 use pinnace_core::journal::{ChangeState, UnitState};
 use pinnace_core::name_list::join_names;
-use pinnace_core::plan::{NodeAction, Plan, PlanKind, Unit};
+use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{HealthState, Service, Task, TaskState};
 use ratatui::text::Line;
@@ -23,7 +25,7 @@ impl<'a> ChangeView<'a> {
     /// Returns the outcome in a few words, and what to press next.
     fn outcome(&self, state: ChangeState) -> (&'static str, &'static str) {
         let is_of_nodes = self.noun() == "node";
-        let is_removal = self.seen.plan.is_some_and(Plan::removes_nodes);
+        let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
         match state {
             ChangeState::Failed if is_of_nodes => ("Failed: no node was changed", "press D for the cause"),
             ChangeState::RolledBackByUser if is_of_nodes => {
@@ -79,9 +81,9 @@ impl<'a> ChangeView<'a> {
         let (mut new, mut unsure, mut others) = (Vec::new(), Vec::new(), Vec::new());
         for (at, unit) in plan.active().filter(|(at, _)| !self.seen.edited.contains(at)) {
             match self.seen.progress.units.get(at)?.state {
-                UnitState::Done => new.push(clean(&unit.service)),
-                UnitState::Updating | UnitState::Failed | UnitState::RollingBack => unsure.push(clean(&unit.service)),
-                UnitState::Untouched | UnitState::RolledBack => others.push(clean(&unit.service)),
+                UnitState::Done => new.push(clean(&unit.name)),
+                UnitState::Updating | UnitState::Failed | UnitState::RollingBack => unsure.push(clean(&unit.name)),
+                UnitState::Untouched | UnitState::RolledBack => others.push(clean(&unit.name)),
                 // What another client did is said in a sentence of its own.
                 UnitState::Superseded => {}
             }
@@ -141,24 +143,26 @@ impl<'a> ChangeView<'a> {
     /// Says which images the services have again. The text of the outcome names those of the plan, which none of them has.
     fn restored(&self) -> Option<String> {
         let world = &self.model.clusters.get(self.screen.cluster)?.world;
-        let mut all: Vec<(&str, Vec<&Unit>)> = Vec::new();
-        for (at, unit) in self.seen.plan?.units.iter().enumerate() {
+        let mut all: Vec<(&str, Vec<PlacedImageStep<'_>>)> = Vec::new();
+        for placed @ PlacedImageStep { at, image: step, .. } in self.seen.plan?.image_steps() {
             let is_back = self.seen.progress.units.get(at).is_some_and(|unit| unit.state == UnitState::RolledBack);
-            if !is_back || self.seen.edited.contains(&at) || unit.from.image == unit.to.image {
+            if !is_back || self.seen.edited.contains(&at) || step.keeps_image() {
                 continue;
             }
-            match all.iter_mut().find(|(image, _)| *image == unit.from.image) {
-                Some((_, units)) => units.push(unit),
-                None => all.push((&unit.from.image, vec![unit])),
+            match all.iter_mut().find(|(image, _)| *image == step.from.image) {
+                Some((_, units)) => units.push(placed),
+                None => all.push((&step.from.image, vec![placed])),
             }
         }
-        let line = |(image, units): &(&str, Vec<&Unit>)| {
+        let line = |(image, units): &(&str, Vec<PlacedImageStep<'_>>)| {
             // The cluster's lists may be older than the rollback.
-            let is_seen = |unit: &&Unit| world.services.get(&unit.service_id).is_some_and(|one| one.image() == *image);
-            let runs = units.iter().all(|unit| is_seen(unit) && world.state(&unit.service_id) == HealthState::Ok);
+            let is_seen = |unit: &PlacedImageStep<'_>| {
+                world.services.get(&unit.image.service).is_some_and(|one| one.image() == *image)
+            };
+            let runs = units.iter().all(|unit| is_seen(unit) && world.state(&unit.image.service) == HealthState::Ok);
             let (name, verb) = match (units.as_slice(), runs) {
-                ([unit], true) => (clean(&unit.service), "runs"),
-                ([unit], false) => (clean(&unit.service), "has"),
+                ([unit], true) => (clean(&unit.step.name), "runs"),
+                ([unit], false) => (clean(&unit.step.name), "has"),
                 (units, true) => (format!("{} services", units.len()), "run"),
                 (units, false) => (format!("{} services", units.len()), "have"),
             };
@@ -188,11 +192,11 @@ impl<'a> ChangeView<'a> {
     /// Returns what the plan says about owners who will restore their own image, while a service has that of the plan.
     fn overwritten(&self) -> BTreeSet<&'a str> {
         let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
-        let lasts = |(_, unit): (usize, &Unit)| {
-            let service = world.and_then(|world| world.services.get(&unit.service_id));
-            service.is_some_and(|service| service.image() == unit.to.image)
+        let lasts = |of: StepService<'_>| {
+            let service = world.and_then(|world| world.services.get(of.id));
+            service.is_some_and(|service| service.image() == of.to.image)
         };
-        let plan = self.seen.plan.filter(|plan| plan.active().any(lasts));
+        let plan = self.seen.plan.filter(|plan| plan.active().filter_map(|(_, step)| step.service()).any(lasts));
         let findings = plan.into_iter().flat_map(|plan| &plan.findings);
         // Warnings are about the change itself, and were acknowledged.
         let is_meant = |finding: &&Finding| finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info;
@@ -210,10 +214,10 @@ impl<'a> ChangeView<'a> {
             Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit } => Some(*unit),
             Question::RollbackFailed | Question::Stopped | Question::StepPause => None,
         };
-        let asked = asked.and_then(|at| self.unit_of(at)).map(|unit| &unit.service_id);
+        let asked = asked.and_then(|at| self.unit_of(at)).and_then(Step::service).map(|of| of.id);
         let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
         let members = world.into_iter().flat_map(|world| world.members(&self.screen.group)).map(|service| &service.id);
-        let ids: BTreeSet<&String> = members.chain(self.touched()).filter(|id| Some(*id) != asked).collect();
+        let ids: BTreeSet<&ServiceId> = members.chain(self.touched()).filter(|id| Some(*id) != asked).collect();
         self.attention(&ids, lines);
         let stopped = self.names(&ids, |state| state == HealthState::Stopped);
         self.sentence(&stopped, ("is stopped", "are stopped"), lines);
@@ -224,7 +228,7 @@ impl<'a> ChangeView<'a> {
     fn edited_to_come(&self, lines: &mut Vec<Line<'static>>) {
         let edited = self.seen.edited.difference(&self.seen.contradicted).filter(|at| self.is_to_come(**at));
         let edited = edited.filter_map(|at| self.unit_of(*at));
-        let edited: Vec<String> = edited.map(|unit| clean(&unit.service)).collect();
+        let edited: Vec<String> = edited.map(|unit| clean(&unit.name)).collect();
         if !edited.is_empty() {
             let text = format!("Another client changed {} since the plan was made.", join_names(&edited, NAMED));
             self.say(StyleRole::Waiting, &text, lines);
@@ -258,7 +262,7 @@ impl<'a> ChangeView<'a> {
         let Some(one) = self.model.clusters.get(self.screen.cluster) else { return Vec::new() };
         let units = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, unit)| unit);
         let activated = units.filter(|unit| unit.node_action() == Some(NodeAction::Activate));
-        let nodes: BTreeSet<&String> = activated.map(|unit| &unit.service_id).collect();
+        let nodes: BTreeSet<&NodeId> = activated.filter_map(|unit| Some(&unit.node()?.node)).collect();
         let is_down = |service: &&Service| {
             let tasks = one.world.tasks(&service.id);
             let starts = |task: &Task| {
@@ -279,12 +283,12 @@ impl<'a> ChangeView<'a> {
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
         let Some(unit) = self.unit_of(at) else { return };
         let now = self.present(unit).map(|now| format!(": {now}")).unwrap_or_default();
-        let text = format!("Another client changed {} since{now}.", clean(&unit.service));
+        let text = format!("Another client changed {} since{now}.", clean(&unit.name));
         self.say(StyleRole::Waiting, &text, lines);
     }
 
     /// Adds which of these services need attention: those that already did before the change are no fault of it.
-    fn attention(&self, ids: &BTreeSet<&String>, lines: &mut Vec<Line<'static>>) {
+    fn attention(&self, ids: &BTreeSet<&ServiceId>, lines: &mut Vec<Line<'static>>) {
         let (before, new) = ids.iter().copied().partition(|id| self.seen.needed_attention_before(id));
         self.sentence(&self.names(&new, HealthState::is_trouble), ("needs attention now", "need attention now"), lines);
         let as_before = ("needs attention, as before the change", "need attention, as before the change");
@@ -299,7 +303,7 @@ impl<'a> ChangeView<'a> {
     }
 
     /// Returns the names of the services whose state is meant.
-    fn names(&self, ids: &BTreeSet<&String>, is_meant: impl Fn(HealthState) -> bool) -> Vec<String> {
+    fn names(&self, ids: &BTreeSet<&ServiceId>, is_meant: impl Fn(HealthState) -> bool) -> Vec<String> {
         let Some(one) = self.model.clusters.get(self.screen.cluster) else { return Vec::new() };
         let meant = ids.iter().filter(|id| is_meant(one.world.state(id)));
         meant.filter_map(|id| one.world.services.get(*id)).map(|service| clean(&service.name)).collect()
@@ -307,16 +311,18 @@ impl<'a> ChangeView<'a> {
 
     /// Returns the ids of the services that the change touches. A drain is done once the tasks that can run elsewhere do,
     /// whatever became of the others.
-    fn touched(&self) -> impl Iterator<Item = &'a String> {
+    fn touched(&self) -> impl Iterator<Item = &'a ServiceId> {
         let units = self.seen.plan.into_iter().flat_map(Plan::active);
-        units.flat_map(|(_, unit)| unit.tasks.iter().map(|task| &task.service_id).chain([&unit.service_id]))
+        units.flat_map(|(_, unit)| {
+            unit.forecast().iter().map(|task| &task.service_id).chain(unit.service().map(|of| of.id))
+        })
     }
 
     fn is_to_come(&self, at: usize) -> bool {
         self.seen.progress.units.get(at).is_some_and(|unit| unit.state == UnitState::Untouched)
     }
 
-    fn unit_of(&self, at: usize) -> Option<&'a Unit> {
+    fn unit_of(&self, at: usize) -> Option<&'a Step> {
         self.seen.plan.and_then(|plan| plan.units.get(at))
     }
 }

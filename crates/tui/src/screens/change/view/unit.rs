@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{Question, TaskLine, UnitProgress, UnitStep, image_at, unit_name};
+use pinnace_core::change::{Question, TaskLine, UnitProgress, UnitStep};
+use pinnace_core::image::image_at;
 use pinnace_core::journal::{Direction, UnitState};
 use pinnace_core::logs::LogOrigin;
-use pinnace_core::plan::{Plan, Unit, UnitAction as Doing, UnitObject};
+use pinnace_core::plan::{ImageStep, Plan, Step, TaskWords, UnitAction, Values};
+use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
 use pinnace_core::time::age;
@@ -38,7 +40,7 @@ impl ChangeView<'_> {
         let (sign, role) = if is_over { ("?", StyleRole::Waiting) } else { (sign, role) };
         pen.gap(1).put(if does { role } else { StyleRole::Dim }, if does { sign } else { "·" });
         pen.put(StyleRole::Dim, &format!("{:>3}", at + 1)).gap(2);
-        let name = planned.map_or_else(|| "service".to_owned(), unit_name);
+        let name = planned.map_or_else(|| "service".to_owned(), Step::short_name);
         let is_short = planned.is_some_and(has_short_edit);
         let cells = if self.room < 100 && !is_short { 18 } else { 28 };
         pen.column(if does { StyleRole::Text } else { StyleRole::Dim }, &middle(&name, cells), cells + 2);
@@ -71,7 +73,7 @@ impl ChangeView<'_> {
         for note in &unit.notes {
             self.below(StyleRole::Waiting, &format!("note: {}", clean(note)), lines);
         }
-        if let Some((why, hint)) = unit.failure.as_ref().filter(|_| !self.is_asked(at)) {
+        if let Some(Problem { why, hint }) = unit.failure.as_ref().filter(|_| !self.is_asked(at)) {
             self.below(StyleRole::Failing, &clean(why), lines);
             self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
         }
@@ -84,7 +86,7 @@ impl ChangeView<'_> {
     }
 
     /// Adds the details beside the list: what a unit changes, and the tasks of its service.
-    pub(super) fn details(&self, lines: &mut DetailLines<'_>, plan: &Plan, (at, planned): (usize, &Unit)) {
+    pub(super) fn details(&self, lines: &mut DetailLines<'_>, plan: &Plan, (at, planned): (usize, &Step)) {
         unit_details::add_unit(lines, self.model, plan, planned, UnitView::Applied);
         // The tasks of a unit in work are listed below it. Those of the cluster were read earlier, and could contradict them.
         let units = &self.seen.progress.units;
@@ -122,9 +124,9 @@ impl ChangeView<'_> {
     }
 
     /// Describes what the engine reports now about the service of a unit; `None` for a node.
-    pub(super) fn present(&self, planned: &Unit) -> Option<String> {
+    pub(super) fn present(&self, planned: &Step) -> Option<String> {
         let world = &self.model.clusters.get(self.screen.cluster)?.world;
-        let service = world.services.get(&planned.service_id)?;
+        let service = world.services.get(planned.service()?.id)?;
         let update = service.update.as_ref().map(|update| match clean(&update.message) {
             text if text.is_empty() => format!("update {}", update.state),
             text => text,
@@ -142,13 +144,12 @@ impl ChangeView<'_> {
     }
 
     /// Formats `from → to` in the unit's current direction; if that is too long, only `→ to`.
-    fn way(&self, planned: &Unit, unit: &UnitProgress, room: usize) -> String {
+    fn way(&self, planned: &Step, unit: &UnitProgress, room: usize) -> String {
         let arrow = symbols::arrow(ascii(self.model));
-        let value = planned.value_edit();
-        let is_image = value.is_none();
-        let (from, to) = value.unwrap_or_else(|| (image_at(&planned.from.image), image_at(&planned.to.image)));
+
+        let Values { from, to } = planned.values(image_at);
         let (from, to) = if unit.direction == Direction::Forward { (from, to) } else { (to, from) };
-        if is_image && planned.from.image == planned.to.image {
+        if planned.image().is_some_and(ImageStep::keeps_image) {
             return middle(&format!("redeploy {to}"), room);
         }
         if from == to {
@@ -159,7 +160,7 @@ impl ChangeView<'_> {
     }
 
     /// Builds the line of steps: the finished ones with their durations, the current one, and those to come.
-    fn steps(&self, planned: Option<&Unit>, unit: &UnitProgress) -> Line<'static> {
+    fn steps(&self, planned: Option<&Step>, unit: &UnitProgress) -> Line<'static> {
         let mut pen = self.pen();
         pen.gap(7);
         let failed = matches!(unit.state, UnitState::Failed | UnitState::Superseded);
@@ -169,7 +170,8 @@ impl ChangeView<'_> {
         }
         let steps = unit.steps();
         // The image of a rollback ran here before, and another number of replicas has none: there is no verify step.
-        let verifies = !back && planned.is_none_or(|planned| planned.action == Doing::Update && planned.edits_image());
+        let verifies =
+            !back && planned.is_none_or(|planned| planned.action == UnitAction::Update && planned.image().is_some());
         let is_shown = |phase: &UnitStep| {
             // A step that an ended unit did not need is not open.
             let is_open = unit.ended.is_none() || steps.iter().any(|(known, ..)| known == phase);
@@ -209,14 +211,18 @@ impl ChangeView<'_> {
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // What ended before the unit began has nothing to do with it.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
-        let marks = marks(self.seen.plan.and_then(|plan| plan.units.get(at)), unit.direction);
+        let marks = self
+            .seen
+            .plan
+            .and_then(|plan| plan.units.get(at))
+            .map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
         for task in unit.tasks.iter().filter(|task| !is_old(task)).take(self.tasks) {
             // A rollback leaves alone what the update had not reached. The two times are of different clocks.
             let before = task.since.zip(began).map(|(since, began)| began.since(since));
             let is_kept = !task.is_over() && before.is_some_and(|before| before > CLOCK_DIFFERENCE);
             lines.push(match self.with_node_down(task) {
-                Some(lost) => self.task(&lost, ("", "")),
-                None => self.task(task, if is_kept { ("stays", marks.1) } else { marks }),
+                Some(lost) => self.task(&lost, TaskWords { target: "", other: "" }),
+                None => self.task(task, if is_kept { TaskWords { target: "stays", ..marks } } else { marks }),
             });
         }
     }
@@ -235,12 +241,12 @@ impl ChangeView<'_> {
     }
 
     /// Builds the line of a task, marked by whether it is what the unit leads to, in either direction.
-    fn task(&self, task: &TaskLine, marks: (&str, &str)) -> Line<'static> {
+    fn task(&self, task: &TaskLine, marks: TaskWords) -> Line<'static> {
         let mut pen = self.pen();
         let slot = task.slot.map(|slot| format!("slot {slot}")).unwrap_or_default();
         let service = clean(&task.service);
         let text = if task.fresh { StyleRole::Text } else { StyleRole::Dim };
-        let mark = if task.fresh { marks.0 } else { marks.1 };
+        let mark = if task.fresh { marks.target } else { marks.other };
         pen.gap(7).column(StyleRole::Dim, mark, 7);
         if service.is_empty() {
             pen.column(StyleRole::Dim, &slot, 9);
@@ -266,21 +272,6 @@ impl ChangeView<'_> {
 
 /// The most that the clocks of a manager and of this machine are expected to differ.
 const CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);
-
-/// Returns the words for the tasks that a unit leads to, and for the others.
-fn marks(planned: Option<&Unit>, direction: Direction) -> (&'static str, &'static str) {
-    if planned.is_some_and(|unit| unit.object == UnitObject::Node) {
-        return ("new", "stops");
-    }
-    match (planned.and_then(Unit::replicas), direction) {
-        (None, _) => ("new", "old"),
-        // What runs of a stopped service still ends.
-        (Some((0, _)), Direction::Forward) => ("new", "ends"),
-        (Some((from, to)), Direction::Forward) if to < from => ("stays", "ends"),
-        (Some((from, to)), Direction::Back) if from < to => ("stays", "ends"),
-        _ => ("new", "stays"),
-    }
-}
 
 /// Returns this screen's word for a unit state.
 fn label(state: UnitState) -> &'static str {

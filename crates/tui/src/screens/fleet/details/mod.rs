@@ -2,10 +2,9 @@
 
 pub(crate) mod strip;
 
-use pinnace_core::change::image_at;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::timeline;
-use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::image::{ImageRef, digest_of, image_at};
 use pinnace_core::journal::operator_name;
 use pinnace_core::pins;
 use pinnace_core::pins::{MANIFEST, PinScope};

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::history::timeline;
+use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{Scope, plural};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Task, TaskState};
@@ -66,7 +67,7 @@ fn title(name: &str, note: &str, theme: &Theme, room: usize) -> Line<'static> {
 }
 
 fn of_service(
-    id: &str,
+    id: &ServiceId,
     group: &GroupKey,
     model: &Model,
     theme: &Theme,
@@ -103,7 +104,7 @@ fn of_service(
 }
 
 /// Describes how many tasks of a service run, and on which nodes: `2 of 3 run on mgr-1, wrk-2 · `; empty if none runs.
-fn running_on(world: &World, service: &str) -> String {
+fn running_on(world: &World, service: &ServiceId) -> String {
     let is_up = |task: &&Task| task.desired == TaskState::Running && task.state == TaskState::Running;
     let up: Vec<_> = world.tasks(service).iter().filter(is_up).collect();
     let hosts: BTreeSet<String> = up.iter().map(|task| tasks::host(world, task)).collect();

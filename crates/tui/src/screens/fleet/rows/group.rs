@@ -5,10 +5,11 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use pinnace_core::id::ServiceId;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::PinDoc;
-use pinnace_core::plan::Unit;
+use pinnace_core::plan::Step;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
 use pinnace_core::time::Time;
@@ -23,7 +24,7 @@ use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, Gr
 pub(super) struct ListedGroup<'a> {
     pub key: &'a GroupKey,
     /// The ids of all its services.
-    ids: &'a [String],
+    ids: &'a [ServiceId],
     summary: Arc<GroupSummary>,
     members: OnceCell<GroupMembers<'a>>,
 }
@@ -39,13 +40,13 @@ pub(super) struct GroupSummary {
     /// The number of services that are not healthy or no longer exist.
     troubled: usize,
     /// The ids of the services that do not run the image of their pin, each with the image that it demands.
-    drifted: Vec<(String, String)>,
+    drifted: Vec<(ServiceId, String)>,
 }
 
 /// The services of a group that pass the filter.
 pub(super) struct GroupMembers<'a> {
     pub services: Vec<GroupMember<'a>>,
-    pub missing: Vec<(&'a ChangeEntry, &'a Unit)>,
+    pub missing: Vec<(&'a ChangeEntry, &'a Step)>,
     pub pins: Option<PinDoc>,
 }
 
@@ -79,7 +80,7 @@ pub(super) struct GroupLayout {
 /// Returns the groups that pass the filter.
 pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
     let is_kept = view.filter.is_empty();
-    let listed = |(key, ids): (&'a GroupKey, &'a [String])| {
+    let listed = |(key, ids): (&'a GroupKey, &'a [ServiceId])| {
         if is_kept && let Some(summary) = view.cache.borrow_mut().group(key) {
             return Some(ListedGroup { key, ids, summary, members: OnceCell::new() });
         }
@@ -108,8 +109,8 @@ impl GroupMember<'_> {
 
 impl<'a> GroupMembers<'a> {
     fn read(view: &FleetRowsInput<'a>, key: &GroupKey) -> Self {
-        let passes = |(_, unit): &(&ChangeEntry, &Unit)| {
-            view.filter.passes_missing(key, &unit.service, &unit.member, &unit.to.image)
+        let passes = |(_, unit): &(&ChangeEntry, &Step)| {
+            view.filter.passes_missing(key, &unit.name, &unit.member, &unit.values(str::to_owned).to)
         };
         let missing = view.world.missing(key).into_iter().filter(passes).collect();
         let pins = view.world.history(key).pins().ok().flatten().map(pins::read);
@@ -236,7 +237,7 @@ impl<'a> ListedGroup<'a> {
     }
 
     /// Returns the ids of the services that do not run the image of their pin, each with the image that it demands.
-    pub(super) fn drifted(&self) -> &[(String, String)] {
+    pub(super) fn drifted(&self) -> &[(ServiceId, String)] {
         &self.summary.drifted
     }
 
@@ -313,9 +314,9 @@ const AWAITED: usize = 20;
 /// Rows by the ids of their services. They only save work: with an empty cache, the same rows are built.
 #[derive(Clone, Debug, Default)]
 pub struct RowCache {
-    rows: HashMap<String, Arc<ServiceRow>>,
+    rows: HashMap<ServiceId, Arc<ServiceRow>>,
     /// The images that pins demand of services which have others; `None` for a service without drift.
-    due: HashMap<String, Option<String>>,
+    due: HashMap<ServiceId, Option<String>>,
     /// The groups, as they are without a filter.
     groups: HashMap<GroupKey, CachedGroup>,
     /// The groups on the screen: their rows are never old.
@@ -349,7 +350,7 @@ impl RowCache {
     }
 
     /// Notes that the rows of a group and of its services, given by their ids, are out of date.
-    pub(crate) fn outdate<'a>(&mut self, group: &GroupKey, services: impl IntoIterator<Item = &'a String>) {
+    pub(crate) fn outdate<'a>(&mut self, group: &GroupKey, services: impl IntoIterator<Item = &'a ServiceId>) {
         if let Some(known) = self.groups.get_mut(group) {
             known.is_old = true;
         }
@@ -413,7 +414,11 @@ impl RowCache {
     }
 
     /// Returns the image that a service should have, if it drifted; `find` works it out if that is not known.
-    pub(crate) fn due(cache: &RefCell<Self>, service: &str, find: impl FnOnce() -> Option<String>) -> Option<String> {
+    pub(crate) fn due(
+        cache: &RefCell<Self>,
+        service: &ServiceId,
+        find: impl FnOnce() -> Option<String>,
+    ) -> Option<String> {
         if let Some(known) = cache.borrow().due.get(service) {
             return known.clone();
         }
@@ -425,7 +430,7 @@ impl RowCache {
     /// Returns the row of a service with at most this many lines below it; `build` makes it if it is not known.
     pub(crate) fn row(
         cache: &RefCell<Self>,
-        service: &str,
+        service: &ServiceId,
         lines: usize,
         build: impl FnOnce() -> ServiceRow,
     ) -> Arc<ServiceRow> {

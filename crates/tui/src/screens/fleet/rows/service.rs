@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pinnace_core::journal::{ChangeEntry, UnitState};
 use pinnace_core::pins::{PinDoc, PinScope};
-use pinnace_core::plan::{Unit, UnitAction};
+use pinnace_core::plan::{Step, UnitAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, NodeState, Service, TaskState, member_of};
 use pinnace_core::time::Time;
@@ -96,22 +96,22 @@ pub(super) fn is_old(world: &World) -> bool {
 }
 
 /// Builds the row of a service that a change names and that no longer exists.
-pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &ChangeEntry, unit: &Unit) -> ServiceRow {
+pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &ChangeEntry, unit: &Step) -> ServiceRow {
     let at = entry.slot.labels.at.or(entry.slot.created);
     ServiceRow {
         group: group.clone(),
         service: None,
-        name: unit.service.clone(),
+        name: unit.name.clone(),
         member: unit.member.clone(),
-        label: label(view, group, &unit.service, &unit.member),
-        host: (group.kind == GroupKind::Database && !unit.node.is_empty()).then(|| clean(&unit.node)),
+        label: label(view, group, &unit.name, &unit.member),
+        host: (group.kind == GroupKind::Database && !unit.hosts.is_empty()).then(|| clean(&unit.hosts)),
         nested: group.kind != GroupKind::Service && view.flat.is_none(),
         state: HealthState::Missing,
         loss: ServiceLoss::Whole,
         running: 0,
         desired: 0,
         fresh: 0,
-        image: clean(&left_by(entry, unit).image),
+        image: left_by(entry, unit),
         pin: None,
         marks: Vec::new(),
         is_old: is_old(view.world),
@@ -125,11 +125,12 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
 }
 
 /// Returns the image on which a change left a unit.
-fn left_by<'a>(entry: &ChangeEntry, unit: &'a Unit) -> &'a pinnace_core::plan::SpecImage {
+fn left_by(entry: &ChangeEntry, unit: &Step) -> String {
     let units = entry.record.iter().flat_map(|record| &record.plan.units);
-    let at = units.into_iter().position(|one| one.service == unit.service).unwrap_or(0);
+    let at = units.into_iter().position(|one| one.name == unit.name).unwrap_or(0);
     let moved = matches!(entry.unit_state(at), UnitState::Done | UnitState::Failed | UnitState::Updating);
-    if moved || unit.action == UnitAction::None { &unit.to } else { &unit.from }
+    let Values { from, to } = unit.values(clean);
+    if moved || unit.action == UnitAction::None { to } else { from }
 }
 
 fn changed(

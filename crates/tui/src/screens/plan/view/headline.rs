@@ -1,8 +1,8 @@
 //! The lines above a plan, and above each group of several: effect, options and staleness.
 
 use pinnace_core::admission::Freshness;
-use pinnace_core::change::image_at;
 use pinnace_core::finding::Guess;
+use pinnace_core::image::image_at;
 use pinnace_core::plan::{CredentialOrigin, Plan, plural};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -15,7 +15,7 @@ use crate::config::StyleRole;
 use crate::model::changes::PauseMode;
 use crate::model::clusters::ClusterId;
 use crate::screens::plan::view::PlanView;
-use crate::screens::plan::{AcknowledgementState, PlanState, headline};
+use crate::screens::plan::{AcknowledgementState, PlanState};
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::width::end;
 use crate::wrap::width;
@@ -175,7 +175,7 @@ impl PlanView<'_> {
             pen.put(StyleRole::Waiting, &format!("{}{}", waits(self.screen), self.waited()));
             return;
         }
-        pen.put(StyleRole::Text, &headline(plan));
+        pen.put(StyleRole::Text, &plan.headline());
         if plan.active().next().is_some() {
             let step = match self.screen.stepping {
                 PauseMode::On => Some("pauses after each unit"),
@@ -227,9 +227,9 @@ impl PlanView<'_> {
 
 /// Lists the options that are on in the plan, in words.
 fn choices(screen: &PlanState) -> impl Iterator<Item = &'static str> {
-    let sends = screen.shown.plan.active().any(|(_, unit)| unit.credentials == CredentialOrigin::Operator);
-    let first = screen.shown.plan.active().any(|(_, unit)| unit.starts_first());
-    let stops = screen.shown.plan.active().any(|(_, unit)| unit.stops_first());
+    let sends = screen.shown.plan.image_updates().any(|placed| placed.image.credentials == CredentialOrigin::Operator);
+    let first = screen.shown.plan.image_updates().any(|placed| placed.image.starts_first());
+    let stops = screen.shown.plan.image_updates().any(|placed| placed.image.stops_first());
     let overrides = !screen.shown.plan.guesses(Guess::Allowed).is_empty();
     [
         (sends, "sends your credentials"),

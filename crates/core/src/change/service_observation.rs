@@ -1,0 +1,265 @@
+//! The observed state of a unit's service while the unit is being applied.
+
+mod engine_faults;
+mod one_shot;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::verdict::{UnitVerdict, waiting};
+use crate::id::NodeId;
+use crate::journal::Direction;
+use crate::swarm::{
+    Node, NodeState, RollbackOrigin, Service, ServiceMode, Task, TaskState, UpdateState, admits, candidates,
+};
+use crate::time::Time;
+use crate::time::span;
+
+/// The state of a spec's edited fields, relative to the unit's direction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EditedFieldsState {
+    /// The values that the unit goes to.
+    Target,
+    /// The values that the unit comes from.
+    Origin,
+    /// Other values, set by another client.
+    Diverged,
+}
+
+/// Another number of replicas, in the unit's direction.
+#[derive(Clone, Copy, Debug)]
+pub struct ReplicaChange<'a> {
+    /// The number before.
+    pub from: u64,
+    /// The wanted number.
+    pub to: u64,
+    /// The slots that had a task before the update.
+    pub slots: &'a BTreeSet<u64>,
+}
+
+impl ReplicaChange<'_> {
+    /// Returns whether a task is in a slot that the update added.
+    pub fn is_added(&self, task: &Task) -> bool {
+        self.to > self.from && task.slot.is_some_and(|slot| !self.slots.contains(&slot))
+    }
+}
+
+/// One observation of a unit's service, with the context to judge it.
+#[derive(Clone, Copy, Debug)]
+pub struct UnitObservation<'a> {
+    /// The service as last read.
+    pub service: &'a Service,
+    /// The service's whole task history.
+    pub tasks: &'a [Task],
+    /// The swarm's nodes by id.
+    pub nodes: &'a BTreeMap<NodeId, Node>,
+    /// The state of the edited fields.
+    pub spot: EditedFieldsState,
+    /// Forward to the target, or back.
+    pub direction: Direction,
+    /// The image reference that the unit goes to; for another number of replicas, the present one.
+    pub target: &'a str,
+    /// The number of replicas that the unit sets; `None` for a unit that is about an image.
+    pub scaling: Option<ReplicaChange<'a>>,
+    /// The ids of the tasks from before the update: their failures do not count.
+    pub known: &'a BTreeSet<String>,
+    /// The start, by the engine's clock, of an update that another process posted: failures of older tasks
+    /// do not count. `None` if this process posted the update.
+    pub since: Option<Time>,
+    /// The time since this observation of the unit began.
+    pub waited: Duration,
+    /// The time for which the set of running tasks has not changed.
+    pub steady: Duration,
+}
+
+impl UnitObservation<'_> {
+    /// Returns the ids of the tasks that count: one per slot, of the target, running on a node that
+    /// responds. If the service's tasks may end, completed new tasks count as well.
+    pub fn up(&self) -> Vec<&str> {
+        let counts = |task: &&Task| {
+            let runs = task.state == TaskState::Running && task.desired <= TaskState::Complete && self.is_heard(task);
+            self.is_fresh(task) && (runs || self.has_completed(task))
+        };
+        let mut slots = BTreeMap::new();
+        for task in self.tasks.iter().filter(counts) {
+            let slot =
+                task.slot.map_or_else(|| task.node.as_deref().unwrap_or_default().to_owned(), |slot| slot.to_string());
+            slots.entry(slot).or_insert(task.id.as_str());
+        }
+        slots.into_values().collect()
+    }
+
+    /// Returns the time for which the service's update policy may keep the rollout where it is now. A wait is not stuck
+    /// before that is over.
+    pub fn policy_wait(&self) -> Duration {
+        let policy = &self.service.policy;
+        match self.service.update.as_ref().map(|update| &update.state) {
+            _ if self.scaling.is_some() => Duration::ZERO,
+            // Its batches are not told apart.
+            Some(UpdateState::RollbackStarted) => {
+                let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
+                policy.rollback_delay.saturating_mul(slots)
+            }
+            // The engine looks at a failure in the last batch only after the delay.
+            Some(UpdateState::Updating) if self.failure().is_some() => policy.delay,
+            _ if self.has_task_coming() => Duration::ZERO,
+            Some(UpdateState::Updating | UpdateState::Paused | UpdateState::RollbackPaused) => {
+                policy.delay.saturating_add(policy.monitor)
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
+    /// Returns the oldest new task that failed: later failures have the same cause, or follow from it.
+    pub fn failure(&self) -> Option<&Task> {
+        let fails = |task: &&Task| {
+            let ended = task.state == TaskState::Complete && !self.may_end(task);
+            // At the goal, a task from before the update may have the same image: the force counter
+            // distinguishes them.
+            let ours =
+                if self.spot == EditedFieldsState::Target { self.is_fresh(task) } else { task.image == self.target };
+            ours && self.is_new(task) && (task.failed() || ended) && !self.ended_with_its_engine(task)
+        };
+        self.tasks.iter().filter(fails).min_by_key(|task| task.created)
+    }
+
+    /// Returns the new tasks that an engine ended by itself.
+    pub(crate) fn interrupted(&self) -> impl Iterator<Item = &Task> {
+        self.tasks.iter().filter(|task| self.is_new(task) && self.engine_fault(task).is_some())
+    }
+
+    /// Describes a task's failure: state, node and error.
+    pub fn describe(&self, task: &Task) -> String {
+        if let Some(fault) = self.engine_fault(task) {
+            return fault;
+        }
+        let text = match (&task.state, task.error.as_str()) {
+            (TaskState::Complete, _) if self.may_end(task) => &self.describe_completion(),
+            (TaskState::Complete, _) => "it exited with code 0, but should keep running",
+            (_, "") => task.message.as_str(),
+            (_, error) => error,
+        };
+        let on = if task.node.is_some() { format!(" on {}", self.host(task)) } else { String::new() };
+        format!("{}{on}: {text}", task.state)
+    }
+
+    /// Returns the host name of a task's node, its id if the node is unknown, or `no node`.
+    pub fn host(&self, task: &Task) -> String {
+        let unknown = || task.node.as_deref().unwrap_or("no node").to_owned();
+        self.node(task).map_or_else(unknown, |node| node.hostname.clone())
+    }
+
+    /// Returns a task's node; `None` if it is not assigned, or unknown.
+    pub fn node(&self, task: &Task) -> Option<&Node> {
+        self.nodes.get(task.node.as_ref()?)
+    }
+
+    pub(crate) fn message(&self) -> String {
+        self.service.update.as_ref().map(|update| update.message.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn is_heard(&self, task: &Task) -> bool {
+        self.node(task).is_some_and(|node| node.state == NodeState::Ready)
+    }
+
+    pub(crate) fn is_new(&self, task: &Task) -> bool {
+        let since = match (task.created, self.since) {
+            (Some(created), Some(since)) => created >= since,
+            _ => true,
+        };
+        since && !self.known.contains(&task.id)
+    }
+
+    /// Returns whether a task has the target image and the spec's current force counter; while scaling, also whether its
+    /// slot is new.
+    pub fn is_fresh(&self, task: &Task) -> bool {
+        if self.scaling.is_some_and(|scaling| !scaling.is_added(task)) {
+            return false;
+        }
+        let number =
+            |force: &Option<serde_json::Value>| force.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
+        task.image == self.target && number(&task.places.force.value) == number(&self.service.places.force.value)
+    }
+
+    /// Returns whether a task of the target is on its way to running.
+    pub(crate) fn has_task_coming(&self) -> bool {
+        let is_coming = |task: &Task| task.desired <= TaskState::Running && task.state < TaskState::Running;
+        self.tasks.iter().any(|task| self.is_fresh(task) && is_coming(task))
+    }
+
+    /// Returns a task that should keep running but is not of the target.
+    pub(crate) fn old(&self) -> Option<&Task> {
+        let old = |task: &&Task| !self.is_fresh(task) && task.desired == TaskState::Running && !task.state.is_over();
+        self.tasks.iter().find(old)
+    }
+
+    /// Returns the number of tasks that have to run, or the reason why none can.
+    pub(crate) fn wanted(&self) -> Result<u64, String> {
+        match self.service.mode {
+            ServiceMode::Replicated(replicas) => return Ok(replicas),
+            // A job's tasks run one after another: waiting for the first one is enough.
+            ServiceMode::ReplicatedJob(completions) => return Ok(completions.min(1)),
+            _ => {}
+        }
+        let candidates = candidates(self.service, self.nodes.values());
+        let takes = |node: &&&Node| node.takes_tasks() && admits(&self.service.places, node);
+        let count = candidates.iter().filter(takes).count() as u64;
+        match (count, candidates.is_empty()) {
+            (0, false) => Err("none of its nodes accepts new tasks now".to_owned()),
+            _ => Ok(count),
+        }
+    }
+
+    /// Explains what the missing tasks wait for.
+    pub(crate) fn missing(&self, up: u64, wanted: u64) -> UnitVerdict {
+        let head = format!("{up} of {wanted} tasks run as planned");
+        let awaited =
+            |task: &&Task| self.is_fresh(task) && !task.state.is_over() && task.desired <= TaskState::Complete;
+        let silent = |task: &&Task| task.state == TaskState::Running && !self.is_heard(task);
+        let next = self
+            .tasks
+            .iter()
+            .filter(awaited)
+            .filter(|task| task.state != TaskState::Running || silent(task))
+            .max_by_key(|task| (task.desired == TaskState::Running, !task.error.is_empty(), task.created));
+        let Some(task) = next else {
+            let delay = self.service.policy.delay;
+            let is_updating = self.service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating);
+            if is_updating && up > 0 && !delay.is_zero() {
+                return waiting(&format!("{head}; the next follows after the update delay ({})", span(delay)), false);
+            }
+            return waiting(&head, false);
+        };
+        let host = self.host(task);
+        if silent(&task) {
+            let state = self.node(task).map_or("gone", |node| node.state.as_str());
+            return waiting(&format!("{head}; one is on {host}, which does not respond ({state})"), true);
+        }
+        // A port or a maximum per node is taken until the old task has stopped: no reason to worry yet.
+        let stops = |old: &Task| old.state == TaskState::Running && old.desired > TaskState::Running;
+        let is_leaving = self.tasks.iter().any(|old| stops(old) && self.is_heard(old));
+        match task.state {
+            TaskState::Pending if is_leaving => {
+                waiting(&format!("{head}; the next is waiting for an old task to stop"), false)
+            }
+            _ if !task.error.is_empty() => waiting(&task.error, true),
+            TaskState::Preparing => {
+                waiting(&format!("{head}; {host} is pulling the image for the next (preparing)"), false)
+            }
+            TaskState::Starting => waiting(
+                &format!("{head}; the next is starting on {host}; its health check, if any, has not passed yet"),
+                false,
+            ),
+            TaskState::Pending => waiting(&format!("{head}; the next has no node yet (pending)"), true),
+            _ if task.desired < TaskState::Running => {
+                waiting(&format!("{head}; the next is waiting for an old task to stop"), false)
+            }
+            _ => waiting(&format!("{head}; the next is {}", task.state), false),
+        }
+    }
+
+    /// Returns whether a client requested the engine's rollback.
+    pub(crate) fn is_asked_rollback(&self) -> bool {
+        self.service.rollback() == Some(RollbackOrigin::Client)
+    }
+}

@@ -1,0 +1,176 @@
+//! The step that gives a service an image: an update, a rollback or a redeploy.
+
+pub mod judge;
+mod notes;
+mod order;
+mod other_causes;
+pub(super) mod planning;
+mod rollback;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind,
+    StepService, Target, UnitAction, Values,
+};
+use crate::id::ServiceId;
+use crate::image::digest_of;
+use crate::journal::Direction;
+use crate::plan::edits::SpecEdit;
+use crate::sanitize::quoted;
+use crate::swarm::{UPDATE_POLICY, UntouchedHash};
+
+/// The data of a step about an image. A service that stays as it is has such a step without edits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImageStep {
+    /// The service.
+    pub service: ServiceId,
+    /// The image that the service runs now.
+    pub from: SpecImage,
+    /// The image that the service will run.
+    pub to: SpecImage,
+    /// The edited fields: the image, and with it platforms, force counter and update policy.
+    pub edits: Vec<SpecEdit>,
+    /// The hash of all fields of the spec that are not edited.
+    pub rest: UntouchedHash,
+    /// How the image before had fared when the plan was made.
+    pub fared: ImageRecord,
+    /// Set when the service's update policy makes the engine roll back automatically on a failure.
+    pub engine_rolls_back: bool,
+    /// The source of the registry credentials for the update.
+    pub credentials: CredentialOrigin,
+    /// The nodes that its tasks may run on; empty if the digest or the service's task history is unknown.
+    pub lands: Vec<CandidateNode>,
+    /// The reason why no registry confirms the image of a rollback; applying it needs a separate acknowledgement.
+    pub unchecked: Option<String>,
+    /// Set if a rollback replaced the new image before: the step takes that rollback back.
+    pub undoes_rollback: bool,
+    /// Set if the new image has a version that changes the service's data: the image before may not read it afterwards.
+    pub changes_data: bool,
+}
+
+/// The source of the registry credentials for an update.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum CredentialOrigin {
+    /// The credentials stored in the service; they are kept.
+    #[default]
+    Stored,
+    /// The credentials of the engine's previous spec; they are restored (`registryAuthFrom=previous-spec`).
+    Previous,
+    /// The operator's credentials; they replace the stored ones (`X-Registry-Auth`).
+    Operator,
+}
+
+impl ImageStep {
+    /// Creates a step without edits, of which nothing else is known.
+    pub fn new(service: ServiceId, from: SpecImage, to: SpecImage, rest: UntouchedHash) -> Self {
+        Self {
+            service,
+            from,
+            to,
+            edits: Vec::new(),
+            rest,
+            fared: ImageRecord::default(),
+            engine_rolls_back: false,
+            credentials: CredentialOrigin::Stored,
+            lands: Vec::new(),
+            unchecked: None,
+            undoes_rollback: false,
+            changes_data: false,
+        }
+    }
+
+    /// Returns the image that the service gets in a direction.
+    pub fn toward(&self, direction: Direction) -> &str {
+        if direction == Direction::Forward { &self.to.image } else { &self.from.image }
+    }
+
+    /// Returns whether the image reference stays, as in a redeploy.
+    pub fn keeps_image(&self) -> bool {
+        self.from.image == self.to.image
+    }
+
+    /// Returns whether the step switches the service's update policy to start-first.
+    pub fn starts_first(&self) -> bool {
+        let is_start_first =
+            |policy: &serde_json::Value| policy.get("Order").is_some_and(|order| order == "start-first");
+        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.after.as_ref().is_some_and(is_start_first))
+    }
+
+    /// Returns whether the step switches the service's update policy to stop-first, which no rollback takes back.
+    pub fn stops_first(&self) -> bool {
+        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
+    }
+
+    /// Returns why only an order returns the service to the image before, once the step is done.
+    pub(crate) fn why_kept(&self) -> Option<&'static str> {
+        if self.changes_data {
+            Some("the image before may not read the data any more")
+        } else {
+            self.fared.failed.then_some("the image before was failing")
+        }
+    }
+}
+
+impl Describe for ImageStep {
+    fn target(&self) -> Target<'_> {
+        Target::Service(&self.service)
+    }
+
+    fn label(&self, action: UnitAction) -> &'static str {
+        if self.undoes_rollback { "undo rollback" } else { action.label() }
+    }
+
+    fn values(&self, image: &dyn Fn(&str) -> String) -> Values {
+        Values { from: image(&self.from.image), to: image(&self.to.image) }
+    }
+
+    fn inverse(&self) -> Inverse {
+        // The way back would only restart the same build once more.
+        if self.keeps_image() && digest_of(&self.to.image).is_some() {
+            return Inverse::Needless;
+        }
+        self.why_kept().map_or(Inverse::Restore, Inverse::OnOrder)
+    }
+
+    fn command(&self, step: &Step) -> String {
+        let order = if self.stops_first() { "--update-order stop-first " } else { "" };
+        format!("docker service update {order}--image {} {}", quoted(&self.to.image), quoted(&step.name))
+    }
+
+    fn service(&self) -> Option<StepService<'_>> {
+        Some(StepService { id: &self.service, from: &self.from, to: &self.to, fared: self.fared, lands: &self.lands })
+    }
+
+    fn spec(&self) -> Option<SpecChange<'_>> {
+        Some(SpecChange { edits: &self.edits, rest: &self.rest })
+    }
+
+    fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
+        let EditedObject::Service(service) = object else { return HeldValues::default() };
+        HeldValues { before: service.image() == self.from.image, after: service.image() == self.to.image }
+    }
+}
+
+impl Step {
+    /// Returns the data of a step about an image.
+    pub fn image(&self) -> Option<&ImageStep> {
+        if let StepKind::Image(image) = &self.kind { Some(image) } else { None }
+    }
+
+    /// Returns the data of a step about an image, to change it.
+    pub fn image_mut(&mut self) -> Option<&mut ImageStep> {
+        if let StepKind::Image(image) = &mut self.kind { Some(image) } else { None }
+    }
+
+    /// Returns whether the step takes a rollback back.
+    pub fn undoes_rollback(&self) -> bool {
+        self.action.is_active() && self.image().is_some_and(|image| image.undoes_rollback)
+    }
+
+    /// Returns the word of the step's action in JSON.
+    pub fn action_str(&self) -> &'static str {
+        if self.undoes_rollback() { "undo-rollback" } else { self.action.as_str() }
+    }
+}

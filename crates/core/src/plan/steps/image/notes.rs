@@ -1,0 +1,315 @@
+//! The notes of a unit, that is its effects besides the new image: restarts by node, downtime, the engine's
+//! reaction to a failure, credentials, update order, and what a later rollback would do.
+
+use std::time::Duration;
+
+use super::planning::matches_target;
+use crate::check::planned_update::one_shot;
+use crate::finding::Code;
+use crate::history::{RunVerdict, evidence};
+use crate::image::{ImageRef, digest_of, short};
+use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
+use crate::plan::planner::Planner;
+use crate::plan::{CredentialOrigin, PlanKind, Step};
+use crate::size::size;
+use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
+use crate::time::{age, span};
+
+/// The place of the note: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
+const PLACE: usize = 2;
+
+impl Planner<'_> {
+    /// Returns the notes of a unit that posts an update, the most important first.
+    pub(in crate::plan) fn notes(
+        &self,
+        service: &Service,
+        target: &EditableFields,
+        credentials: CredentialOrigin,
+    ) -> Vec<String> {
+        let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
+        let starts_first = keeps_start_first || self.switches_to_start_first(service);
+        let mut notes = vec![self.tasks_note(service, target), self.away_note(service, target, starts_first)];
+        let effect = super::planning::effect(service, target, self.world.tasks(&service.id));
+        let end =
+            one_shot::forecast(service, self.world.tasks(&service.id), effect.restarts).filter(|_| effect.restarts > 0);
+        notes.extend(end.or_else(|| policy_note(service, effect.restarts)));
+        notes.extend(self.order_note(service, starts_first));
+        notes.extend(self.credentials_note(&target.image, service, credentials));
+        let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
+        let again = if runs_again && self.kind != PlanKind::Rollback { ", which runs the old job again" } else { "" };
+        notes.push(self.undo_note(service) + again);
+        notes.retain(|note| !note.is_empty());
+        notes
+    }
+
+    /// Describes which tasks restart, and which stay because they already match the target.
+    fn tasks_note(&self, service: &Service, target: &EditableFields) -> String {
+        let tasks = self.world.tasks(&service.id).iter().filter(|task| task.desired == TaskState::Running);
+        let (stay, go): (Vec<&Task>, Vec<&Task>) =
+            tasks.partition(|task| task.state == TaskState::Running && matches_target(task, service, target));
+        let hosts = |tasks: &[&Task]| {
+            let nodes = tasks.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
+            let mut names: Vec<&str> = nodes.map(|node| node.hostname.as_str()).collect();
+            names.sort();
+            names.dedup();
+            match names.len() {
+                0 => String::new(),
+                1..=3 => format!(" on {}", names.join(", ")),
+                many => format!(" on {many} nodes"),
+            }
+        };
+        let effect = super::planning::effect(service, target, self.world.tasks(&service.id));
+        let told = |count: u64, one: &str, many: &str| format!("{count} {}", if count == 1 { one } else { many });
+        if effect.restarts == 0 && effect.stays == 0 {
+            return "no task runs: nothing restarts".to_owned();
+        }
+        if self.runs_none(service) {
+            return format!("{}, none was running", told(effect.restarts, "task starts", "tasks start"));
+        }
+        // Between two tries of a crash loop some tasks have no node: the others would read as all of them.
+        let on = if go.len() as u64 == effect.restarts { hosts(&go) } else { String::new() };
+        // The new ones may start elsewhere.
+        let on = if on.is_empty() { on } else { format!(" (now{on})") };
+        let mut note = format!("{}{}{on}", effect.at_most(), told(effect.restarts, "task restarts", "tasks restart"));
+        if effect.stays > 0 {
+            note = format!("{note}, {}{}", told(effect.stays, "stays", "stay"), hosts(&stay));
+        }
+        note
+    }
+
+    /// Describes the downtime of the tasks, as far as it can be known.
+    fn away_note(&self, service: &Service, target: &EditableFields, starts_first: bool) -> String {
+        if matches!(service.mode, ServiceMode::Replicated(0)) {
+            return String::new();
+        }
+        if starts_first {
+            return "old tasks stop after new ones are running".to_owned();
+        }
+        let pull = match self.size_of(&target.image) {
+            Some(bytes) => format!("a pull of ≤ {}, unless cached", size(bytes)),
+            None => "a pull, unless cached".to_owned(),
+        };
+        if self.runs_none(service) {
+            return format!("starts after {pull}");
+        }
+        let stop = age(service.stop_grace);
+        let took = self.world.memory().last_start(&service.id).filter(|took| took.as_secs() > 0);
+        let took = took.map(|took| format!(", last time {}", age(took))).unwrap_or_default();
+        match service.mode {
+            ServiceMode::Replicated(1) => format!("downtime: a stop of ≤ {stop}, {pull}, and the start{took}"),
+            _ => format!("downtime of each task: a stop of ≤ {stop}, {pull}, and the start{took}"),
+        }
+    }
+
+    /// Returns whether no task of the service runs now, so that nothing is stopped.
+    fn runs_none(&self, service: &Service) -> bool {
+        self.world.health(&service.id).is_some_and(|health| health.running == 0)
+    }
+
+    fn size_of(&self, text: &str) -> Option<u64> {
+        let image = ImageRef::parse(text).ok()?;
+        self.facts.image_size(&image, image.digest.as_ref()?)
+    }
+
+    /// Describes the effect of start-first on the service, or the reason why it is not possible.
+    fn order_note(&self, service: &Service, starts_first: bool) -> Option<String> {
+        if self.manner.replacing == UpdateOrderOption::StopFirst && service.policy.start_first {
+            let note = if starts_first {
+                "stays start-first: its tasks cannot clash"
+            } else if service.policy.on_failure == FailureAction::Rollback {
+                "stop-first stays in its update policy, unless Docker rolls back automatically: that restores start-first"
+            } else {
+                "stop-first stays in its update policy, also if pinnace rolls back"
+            };
+            return Some(note.to_owned());
+        }
+        if self.manner.replacing != UpdateOrderOption::StartFirst || service.policy.start_first {
+            return None;
+        }
+        Some(match forbids_start_first(service) {
+            Some(why) if !starts_first => format!("stays stop-first: {why}"),
+            _ => "start-first stays in its update policy; a rollback restores the policy".to_owned(),
+        })
+    }
+
+    fn credentials_note(&self, target: &str, service: &Service, credentials: CredentialOrigin) -> Option<String> {
+        let to = ImageRef::parse(target).ok()?.host;
+        let mine = self.facts.login(&to).known().copied().unwrap_or(false);
+        let moves = ImageRef::parse(service.image()).is_ok_and(|from| from.host != to);
+        match credentials {
+            CredentialOrigin::Operator => Some(format!("credentials: yours for {to} replace any that the service has")),
+            CredentialOrigin::Previous => Some(format!("credentials: those of the previous spec, for {to}")),
+            CredentialOrigin::Stored if self.manner.sending == CredentialPolicy::Operator && !mine => {
+                Some(format!("credentials: you have none for {to}; any that the service has stay"))
+            }
+            CredentialOrigin::Stored if mine && self.kind != PlanKind::Rollback => {
+                Some(format!("credentials: any that the service has; yours for {to} can be sent instead"))
+            }
+            CredentialOrigin::Stored if moves && self.kind != PlanKind::Rollback => {
+                Some(format!("credentials: none known for {to}, neither here nor in the service"))
+            }
+            CredentialOrigin::Stored => None,
+        }
+    }
+
+    /// Notes which units keep the new image if a later one fails. The last one has none after it.
+    pub(in crate::plan) fn note_kept(&mut self) {
+        let jumps =
+            self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
+        let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
+        for unit in self.units.iter_mut().filter(|unit| unit.action.is_active()) {
+            let does_jump = jumps.contains(&&unit.name);
+            if let Some(image) = unit.image_mut() {
+                image.changes_data = does_jump && !image.keeps_image();
+            }
+        }
+        let is_kept = |unit: &&mut Step| unit.image().is_some_and(|image| image.why_kept().is_some());
+        let active = self.units.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
+        // The rollback of a rollback is never automatic.
+        for unit in active.filter(is_kept).filter(|_| self.kind != PlanKind::Rollback) {
+            unit.notes.push("once it runs, it keeps the new image, even if a later service fails".to_owned());
+        }
+    }
+
+    /// Describes what a rollback of this unit would do.
+    fn undo_note(&self, service: &Service) -> String {
+        let from = service.image();
+        let name = digest_of(from).map_or_else(|| short(from), |digest| format!("{}@{}", short(from), digest.short()));
+        if self.kind == PlanKind::Rollback {
+            return "if it fails, the change stops and asks you; nothing is rolled back automatically".to_owned();
+        }
+        let past = evidence(self.world, self.group, service, from);
+        if past.has_failed() {
+            return format!("if it fails, pinnace rolls back to {name}, which failed in {}", member_of(service));
+        }
+        if past.verdict == RunVerdict::NotKnown {
+            return format!(
+                "if it fails, pinnace rolls back to {name}, not known to have run in {}",
+                member_of(service)
+            );
+        }
+        let by_tag = if digest_of(from).is_none() { ", tag only: it may be another image then" } else { "" };
+        format!("if it fails, pinnace rolls back to {name}{by_tag}")
+    }
+
+    /// Notes the update delay of each service that has one, and the time that it and the whole change take.
+    pub(in crate::plan) fn note_delays(&mut self) {
+        let delays: Vec<Option<RolloutDelay>> = self.units.iter().map(|unit| self.delay_of(unit)).collect();
+        let total = delays.iter().flatten().map(|delay| delay.least).fold(Duration::ZERO, Duration::saturating_add);
+        for (unit, delay) in self.units.iter_mut().zip(delays) {
+            let Some(RolloutDelay { each, waits, least }) = delay else { continue };
+            let all = if total > least { format!(", the whole change {} or more", span(total)) } else { String::new() };
+            let effect = match waits {
+                0 => ": Docker watches the new tasks that long, and none waits for it".to_owned(),
+                1 => format!(": this takes {} or more{all}", span(least)),
+                _ => format!(", {waits} times: this takes {} or more{all}", span(least)),
+            };
+            let note = format!("update delay of {}{effect}", span(each));
+            unit.notes.insert(PLACE.min(unit.notes.len()), note);
+        }
+    }
+
+    fn delay_of(&self, unit: &Step) -> Option<RolloutDelay> {
+        let service = self.world.services.get(&unit.image()?.service).filter(|_| unit.action.is_active())?;
+        let policy = &service.policy;
+        let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
+        let batches = u32::try_from(unit.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
+        // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
+        let waits = batches.saturating_sub(1);
+        let is_one_shot = one_shot::has_finished(service, self.world.tasks(&service.id));
+        let monitor = if is_one_shot { Duration::ZERO } else { policy.monitor };
+        let least = policy.delay.saturating_mul(waits).saturating_add(monitor);
+        (batches > 0 && !policy.delay.is_zero()).then_some(RolloutDelay { each: policy.delay, waits, least })
+    }
+}
+
+/// Describes what the engine does on a failure, and when that is dangerous. Of the tasks, so many restart.
+fn policy_note(service: &Service, restarts: u64) -> Option<String> {
+    let policy = &service.policy;
+    let count = match service.mode {
+        ServiceMode::Replicated(0) | ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => return None,
+        ServiceMode::Replicated(count) => count,
+        _ => service.desired.unwrap_or(2),
+    };
+    let own = if policy.explicit { "" } else { " (the default)" };
+    let on_failure = match policy.on_failure {
+        FailureAction::Rollback => "rolls back automatically".to_owned(),
+        FailureAction::Pause => "pauses".to_owned(),
+        FailureAction::Continue => "continues with the others".to_owned(),
+        FailureAction::Other(ref other) => other.clone(),
+    };
+    if count == 1 {
+        return Some(format!("on failure Docker {on_failure}{own}"));
+    }
+    let at_once = match policy.parallelism {
+        0 => "all at once".to_owned(),
+        1 => "one at a time".to_owned(),
+        some => format!("{some} at a time"),
+    };
+    // The engine stops the next task as soon as the new one runs, whatever the monitor time (observed on
+    // Docker Engine 20.10).
+    let late = policy.parallelism > 0
+        && restarts > policy.parallelism
+        && policy.delay.is_zero()
+        && service.health_start.is_none()
+        && !policy.start_first
+        && matches!(policy.on_failure, FailureAction::Pause | FailureAction::Rollback);
+    let late = if late {
+        let lost = (2 * policy.parallelism).min(restarts);
+        format!("; unless the image has a health check, {lost} of {count} may be down by then")
+    } else {
+        String::new()
+    };
+    Some(format!("{at_once}; on failure Docker {on_failure}{own}{late}"))
+}
+
+/// The delay of a unit's rollout.
+struct RolloutDelay {
+    /// The wait after each batch of tasks.
+    each: Duration,
+    /// How often the change waits for it.
+    waits: u32,
+    /// The time that the rollout takes without any pull, stop or start.
+    least: Duration,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::{Goal, PlanOptions, RedeployImage, Scope, plan};
+    use crate::sample;
+    use crate::swarm::{GroupKey, UpdatePolicy};
+    use crate::time::Time;
+    use crate::world::{Observation, World};
+
+    #[test]
+    fn no_more_tasks_may_be_down_than_restart() {
+        let policy = UpdatePolicy { parallelism: 1, on_failure: FailureAction::Pause, ..UpdatePolicy::default() };
+        let service = Service { mode: ServiceMode::Replicated(3), policy, ..sample::service("web", "r/web:1") };
+        for (restarts, expected) in [(3, Some("2 of 3 may be down by then")), (2, Some("2 of 3")), (1, None)] {
+            let note = policy_note(&service, restarts).unwrap();
+            assert_eq!(note.contains("may be down"), expected.is_some(), "{note}");
+            assert!(note.contains(expected.unwrap_or_default()), "{note}");
+        }
+    }
+
+    #[test]
+    fn the_time_of_a_start_has_no_wait_for_a_node_in_it() {
+        let web = sample::service("web", "r/web:1");
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![web.clone()]), sample::NOW);
+        let goal = Goal::Redeploy { group: GroupKey::of(&web), scope: Scope::Group, by: RedeployImage::Same };
+        let mut away = |state, seconds_ago| {
+            let created = Some(Time(sample::NOW.0 - 600_000));
+            let task = Task { created, ..sample::task("1", &web, "a", state, seconds_ago) };
+            world.apply(Observation::Running { of: None, tasks: vec![task] }, sample::NOW);
+            let facts = sample::unanswered(&["r/web:1"]);
+            let unit = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.units.remove(0);
+            unit.notes.into_iter().find(|note| note.starts_with("downtime")).unwrap_or_default()
+        };
+        // It may have been pending for most of the ten minutes since its creation.
+        assert_eq!(away(TaskState::Running, 5), "downtime: a stop of ≤ 10s, a pull, unless cached, and the start");
+        away(TaskState::Starting, 42);
+        assert!(away(TaskState::Running, 5).ends_with("and the start, last time 37s"));
+    }
+}

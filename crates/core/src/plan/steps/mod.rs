@@ -1,0 +1,477 @@
+//! The steps of a plan. Each kind has a folder with its data, its words and its inverse (`mod.rs`), its planning and its
+//! judgement. The engine has one driver for each.
+
+pub mod image;
+pub mod node;
+pub mod scale;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use self::image::ImageStep;
+use self::node::NodeStep;
+use self::scale::ScaleStep;
+use super::edits::SpecEdit;
+use crate::id::{NodeId, ServiceId};
+use crate::image::Digest;
+use crate::journal::Direction;
+use crate::sanitize::clean;
+use crate::swarm::{Node, RollbackOrigin, Service, UntouchedHash};
+use crate::time::Time;
+
+/// Keys that a newer version wrote and this version does not know; they are kept.
+pub type UnknownKeys = Map<String, Value>;
+
+/// One step of a plan: what every row of a plan shows, and the data of its kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Step {
+    /// The name of the service, or the host name of the node.
+    pub name: String,
+    /// The shorter name within its group.
+    pub member: String,
+    /// The hosts that the service's tasks run on, or would run on, joined by commas.
+    pub hosts: String,
+    /// Whether the step is taken, and in which role.
+    pub action: UnitAction,
+    /// The reasons for the action, one sentence each.
+    pub reasons: Vec<String>,
+    /// The side effects, one sentence each, the most important first.
+    pub notes: Vec<String>,
+    /// The numbers of tasks that restart and that keep running.
+    pub effect: TaskImpact,
+    /// What the step does.
+    pub kind: StepKind,
+    /// Keys of the stored form that this version does not know.
+    pub extra: UnknownKeys,
+}
+
+/// What a step does.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StepKind {
+    /// Gives a service an image, restarts its tasks, or leaves it as it is.
+    Image(ImageStep),
+    /// Sets the number of replicas of a service.
+    Scale(ScaleStep),
+    /// Sets the availability or the role of a node, or removes it.
+    Node(NodeStep),
+}
+
+/// What every kind of step says about itself. Views, verbs and the executor's decisions know steps only through this.
+trait Describe {
+    /// Returns what the step acts on.
+    fn target(&self) -> Target<'_>;
+
+    /// Returns the word for a step that is taken: `scale`, `drain`.
+    fn label(&self, action: UnitAction) -> &'static str;
+
+    /// Returns the value before and after in words; `image` words an image reference.
+    fn values(&self, image: &dyn Fn(&str) -> String) -> Values;
+
+    /// Returns how the step is taken back once it is done.
+    fn inverse(&self) -> Inverse;
+
+    /// Returns the command that does the same without pinnace.
+    fn command(&self, step: &Step) -> String;
+
+    /// Returns the name by which an operator knows the target.
+    fn title<'a>(&self, step: &'a Step) -> &'a str {
+        &step.name
+    }
+
+    /// Describes the effect on tasks in a few words.
+    fn effect(&self, step: &Step) -> String {
+        step.effect.describe()
+    }
+
+    /// Returns the words for its tasks while it is taken in a direction.
+    fn task_words(&self, _: Direction) -> TaskWords {
+        TaskWords::REPLACED
+    }
+
+    /// Returns the services whose tasks the step replaces, stops or starts.
+    fn touched(&self) -> Vec<&ServiceId> {
+        self.service().map(|service| service.id).into_iter().collect()
+    }
+
+    /// Returns what a step on a service knows of it.
+    fn service(&self) -> Option<StepService<'_>> {
+        None
+    }
+
+    /// Returns what the step edits in the spec of its target.
+    fn spec(&self) -> Option<SpecChange<'_>> {
+        None
+    }
+
+    /// Returns which of the step's values its target has now.
+    fn held_by(&self, _: EditedObject<'_>) -> HeldValues {
+        HeldValues::default()
+    }
+}
+
+/// What a step acts on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target<'a> {
+    /// A service.
+    Service(&'a ServiceId),
+    /// A node.
+    Node(&'a NodeId),
+    /// Nothing in the swarm.
+    Nothing,
+}
+
+impl<'a> Target<'a> {
+    /// Returns the engine's id of the service or node.
+    pub fn id(self) -> Option<&'a str> {
+        match self {
+            Self::Service(id) => Some(id),
+            Self::Node(id) => Some(id),
+            Self::Nothing => None,
+        }
+    }
+}
+
+/// The target of a step, as last read.
+#[derive(Clone, Copy, Debug)]
+pub enum EditedObject<'a> {
+    /// A service.
+    Service(&'a Service),
+    /// A node.
+    Node(&'a Node),
+}
+
+impl<'a> EditedObject<'a> {
+    /// Returns the hash of the fields of its spec that no step edits.
+    pub(crate) fn rest(self) -> &'a UntouchedHash {
+        match self {
+            Self::Service(service) => &service.rest,
+            Self::Node(node) => &node.rest,
+        }
+    }
+
+    /// Returns the time at which the managers last wrote it, by their clock.
+    pub(crate) fn written(self) -> Option<Time> {
+        match self {
+            Self::Service(service) => service.updated,
+            Self::Node(node) => node.written,
+        }
+    }
+
+    /// Returns whether the engine rolled it back on its own.
+    pub fn engine_went_back(self) -> bool {
+        matches!(self, Self::Service(service) if service.rollback() == Some(RollbackOrigin::Engine))
+    }
+}
+
+/// What a step changes, in words.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Values {
+    /// The value before: `3 replicas`.
+    pub from: String,
+    /// The value after: `5 replicas`.
+    pub to: String,
+}
+
+/// The words that tell the tasks of a running step apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TaskWords {
+    /// For the tasks that the step leads to.
+    pub target: &'static str,
+    /// For the others.
+    pub other: &'static str,
+}
+
+impl TaskWords {
+    /// The words where new tasks replace old ones.
+    pub const REPLACED: Self = Self { target: "new", other: "old" };
+}
+
+/// Which of a step's values its target has; a redeploy's target has both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HeldValues {
+    /// Set if it has the value from before the step.
+    pub before: bool,
+    /// Set if it has the value that the step leads to.
+    pub after: bool,
+}
+
+/// How a step that is done is taken back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Inverse {
+    /// By restoring the values from before it, also automatically when a later step fails.
+    Restore,
+    /// Not automatically, because it left nothing to restore.
+    Needless,
+    /// Only on an operator's order, for this reason.
+    OnOrder(&'static str),
+    /// Not at all.
+    Impossible,
+}
+
+/// What a step edits in a spec.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SpecChange<'a> {
+    /// The edited fields, with their values before and after.
+    pub edits: &'a [SpecEdit],
+    /// The hash of all other fields.
+    pub rest: &'a UntouchedHash,
+}
+
+/// What a step on a service knows of it, whether or not it changes the image.
+#[derive(Clone, Copy, Debug)]
+pub struct StepService<'a> {
+    /// The service.
+    pub id: &'a ServiceId,
+    /// The image before the step.
+    pub from: &'a SpecImage,
+    /// The image after it.
+    pub to: &'a SpecImage,
+    /// How the image before had fared when the plan was made.
+    pub fared: ImageRecord,
+    /// The nodes that new tasks may run on.
+    pub lands: &'a [CandidateNode],
+}
+
+/// How an image has fared in a service; neither is set if that is not known.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ImageRecord {
+    /// Set if it is proven to run there.
+    pub ran: bool,
+    /// Set if it is known to fail there.
+    pub failed: bool,
+}
+
+impl Step {
+    /// Creates a step without reasons, notes or an effect on tasks.
+    pub fn new(name: &str, action: UnitAction, kind: StepKind) -> Self {
+        Self {
+            name: name.to_owned(),
+            member: name.to_owned(),
+            hosts: String::new(),
+            action,
+            reasons: Vec::new(),
+            notes: Vec::new(),
+            effect: TaskImpact::default(),
+            kind,
+            extra: UnknownKeys::new(),
+        }
+    }
+
+    fn described(&self) -> &dyn Describe {
+        match &self.kind {
+            StepKind::Image(step) => step,
+            StepKind::Scale(step) => step,
+            StepKind::Node(step) => step,
+        }
+    }
+
+    /// Returns what the step acts on.
+    pub fn target(&self) -> Target<'_> {
+        self.described().target()
+    }
+
+    /// Returns whether the step acts on this service.
+    pub fn is_on(&self, service: &ServiceId) -> bool {
+        self.target() == Target::Service(service)
+    }
+
+    /// Returns the word for what the step does, or for why it does nothing.
+    pub(super) fn label(&self) -> &'static str {
+        if self.action.is_active() { self.described().label(self.action) } else { self.action.label() }
+    }
+
+    /// Returns the value before and after in words; `image` words an image reference.
+    pub fn values(&self, image: impl Fn(&str) -> String) -> Values {
+        self.described().values(&image)
+    }
+
+    /// Returns the value before and after in words, unless it is an image: those have a layout of their own.
+    pub fn plain_values(&self) -> Option<Values> {
+        self.image().is_none().then(|| self.values(clean))
+    }
+
+    /// Returns how the step is taken back once it is done.
+    pub fn inverse(&self) -> Inverse {
+        self.described().inverse()
+    }
+
+    /// Returns the command that does the same without pinnace.
+    pub fn command(&self) -> String {
+        self.described().command(self)
+    }
+
+    /// Returns the name by which an operator knows the target.
+    pub fn title(&self) -> &str {
+        self.described().title(self)
+    }
+
+    /// Describes the effect on tasks in a few words; empty if the step changes nothing.
+    pub fn describe_effect(&self) -> String {
+        if self.action == UnitAction::None { String::new() } else { self.described().effect(self) }
+    }
+
+    /// Returns the words for its tasks while it is taken in a direction.
+    pub fn task_words(&self, direction: Direction) -> TaskWords {
+        self.described().task_words(direction)
+    }
+
+    /// Returns the nodes that new tasks may run on, if that is worth saying. That a new image never ran is expected; of an image
+    /// without its registry, a finding says it already.
+    pub fn notable_lands(&self) -> Option<&[CandidateNode]> {
+        let lands = self.service()?.lands;
+        let is_news = lands.iter().any(|land| land.ran) || self.action == UnitAction::Rollback;
+        (is_news && !lands.is_empty() && self.image().is_none_or(|image| image.unchecked.is_none())).then_some(lands)
+    }
+
+    /// Returns the member's name, with the host if only that tells the instances of a member apart. A new task of any other
+    /// service can run elsewhere.
+    pub fn short_name(&self) -> String {
+        let member = clean(&self.member);
+        let is_one = !self.hosts.is_empty() && !self.hosts.contains(',');
+        if is_one && !self.name.ends_with(&self.member) {
+            format!("{member} on {}", clean(&self.hosts))
+        } else {
+            member
+        }
+    }
+
+    /// Returns the services whose tasks the step replaces, stops or starts.
+    pub(super) fn touched(&self) -> Vec<&ServiceId> {
+        self.described().touched()
+    }
+
+    /// Returns what a step on a service knows of it.
+    pub fn service(&self) -> Option<StepService<'_>> {
+        self.described().service()
+    }
+
+    /// Returns what the step edits in the spec of its target.
+    pub fn spec(&self) -> Option<SpecChange<'_>> {
+        self.described().spec()
+    }
+
+    /// Returns the edited fields of the target's spec.
+    pub fn edits(&self) -> &[SpecEdit] {
+        self.spec().map_or(&[], |spec| spec.edits)
+    }
+
+    /// Returns which of the step's values its target has now.
+    pub(crate) fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
+        self.described().held_by(object)
+    }
+}
+
+/// Whether a step is taken, and in which role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum UnitAction {
+    /// No change; the service stays as it is.
+    None,
+    /// A rollback to what the service had before. Stored edits of pins and redeploys can have it too, for an image that ran
+    /// before: they are updates.
+    #[serde(rename = "back")]
+    Rollback,
+    /// Any other edit: another image, a restart, a number of replicas, a node's setting.
+    #[serde(rename = "new")]
+    Update,
+    /// A change that an error prevents.
+    Blocked,
+}
+
+impl UnitAction {
+    /// Returns whether the action posts an update of the service.
+    pub fn is_active(self) -> bool {
+        matches!(self, Self::Rollback | Self::Update)
+    }
+
+    /// Returns the action's word in JSON.
+    pub fn as_str(self) -> &'static str {
+        if self == Self::None { "none" } else { self.label() }
+    }
+
+    /// Returns the action's label for display.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::None => "no change",
+            Self::Rollback => "rollback",
+            Self::Update => "update",
+            Self::Blocked => "blocked",
+        }
+    }
+}
+
+/// An image reference with its digest, if that is known.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct SpecImage {
+    /// The reference that is, or will be, in the spec.
+    pub image: String,
+    /// The image's digest; `None` if only a tag is known.
+    pub digest: Option<Digest>,
+}
+
+impl SpecImage {
+    /// Creates the pair from a reference, with the digest that the reference contains, if any.
+    pub fn new(image: &str) -> Self {
+        Self { image: image.to_owned(), digest: crate::image::digest_of(image) }
+    }
+}
+
+/// The effect of a unit on the tasks of its service.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct TaskImpact {
+    /// The number of tasks that are replaced.
+    pub restarts: u64,
+    /// The number of tasks that already match the target and keep running.
+    pub stays: u64,
+    /// The number of tasks that are added; since format version 2.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub starts: u64,
+    /// The number of tasks that end without a successor; since format version 2.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub ends: u64,
+    /// Set if the engine may keep some of the tasks that are counted as replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_keep: bool,
+}
+
+impl TaskImpact {
+    /// Describes the effect in a few words: `1 restarts, 2 stay`.
+    pub fn describe(self) -> String {
+        let Self { restarts, stays, starts, ends, .. } = self;
+        if restarts + stays + starts + ends == 0 {
+            return "no task runs".to_owned();
+        }
+        let parts = [(restarts, "restarts"), (starts, "start"), (ends, "end")];
+        let mut parts: Vec<String> =
+            parts.into_iter().filter(|(count, _)| *count > 0).map(|(count, verb)| format!("{count} {verb}")).collect();
+        if parts.is_empty() {
+            parts.push("0 restarts".to_owned());
+        }
+        format!("{}{}, {stays} stay", self.at_most(), parts.join(", "))
+    }
+
+    /// Returns the words before the number of tasks that restart.
+    pub fn at_most(self) -> &'static str {
+        if self.may_keep { "up to " } else { "" }
+    }
+}
+
+/// Used by serde, which passes a reference.
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde wants")]
+fn is_zero(value: &u64) -> bool {
+    *value == 0
+}
+
+/// A node that may run a unit's tasks.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct CandidateNode {
+    /// The node's host name.
+    pub node: String,
+    /// The number of the service's tasks on the node now.
+    pub tasks: u64,
+    /// Set when the new image is known to have been on the node: it is then cached, unless pruned.
+    pub ran: bool,
+    /// The time when it was last known to be there; absent if a task runs it there now, or if the time is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+}

@@ -1,0 +1,221 @@
+//! The step that sets the availability or the role of a node, or removes it.
+
+pub(in crate::plan) mod drain_forecast;
+pub mod judge;
+pub(in crate::plan) mod manager_votes;
+mod notes;
+mod planning;
+pub(in crate::plan) mod removal;
+pub(in crate::plan) mod task_forecast;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use self::task_forecast::{TaskFate, TaskForecast, at_most};
+use super::{
+    Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepKind, Target, TaskImpact, TaskWords, UnitAction,
+    Values,
+};
+use crate::id::{NodeId, ServiceId};
+use crate::journal::Direction;
+use crate::plan::edits::SpecEdit;
+use crate::sanitize::{clean, quoted};
+use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, UntouchedHash, WHOLE_NODE};
+
+/// The data of a step on a node. A node that is drained with others is paused first, by a step of its own.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeStep {
+    /// The node.
+    pub node: NodeId,
+    /// The edit of its availability or role; a removal edits the whole node.
+    pub edit: SpecEdit,
+    /// The hash of all other fields of its spec.
+    pub rest: UntouchedHash,
+    /// The tasks on a node that is drained, with their predicted fates.
+    pub tasks: Vec<TaskForecast>,
+}
+
+impl NodeStep {
+    /// Returns what is done with the node; `None` for a value that this version does not know.
+    pub fn action(&self) -> Option<NodeAction> {
+        NodeAction::of_edit(&self.edit.path, self.edit.after.as_ref().map_or(Some(""), Value::as_str)?)
+    }
+
+    /// Returns whether the step removes the node from the swarm, which nothing takes back.
+    pub fn removes(&self) -> bool {
+        self.action() == Some(NodeAction::Remove)
+    }
+
+    /// Returns what the step sets in a direction; `None` for a removal.
+    fn sets(&self, direction: Direction) -> Option<NodeAction> {
+        let value = if direction == Direction::Forward { &self.edit.after } else { &self.edit.before };
+        NodeAction::of_edit(&self.edit.path, value.as_ref()?.as_str()?).filter(|action| *action != NodeAction::Remove)
+    }
+}
+
+impl Describe for NodeStep {
+    fn target(&self) -> Target<'_> {
+        Target::Node(&self.node)
+    }
+
+    fn label(&self, action: UnitAction) -> &'static str {
+        self.action().map_or(action.label(), NodeAction::label)
+    }
+
+    fn values(&self, _: &dyn Fn(&str) -> String) -> Values {
+        if self.edit.path == WHOLE_NODE {
+            return Values { from: "in the swarm".to_owned(), to: "removed".to_owned() };
+        }
+        let text = |value: &Option<Value>| value.as_ref().and_then(Value::as_str).map(clean).unwrap_or_default();
+        Values { from: text(&self.edit.before), to: text(&self.edit.after) }
+    }
+
+    fn inverse(&self) -> Inverse {
+        if self.removes() { Inverse::Impossible } else { Inverse::Restore }
+    }
+
+    fn command(&self, step: &Step) -> String {
+        // The name of a machine that joined again is that of its old, lost node too.
+        let node = quoted(if step.member == step.name { &step.name } else { self.node.as_str() });
+        match self.action() {
+            Some(action @ (NodeAction::Promote | NodeAction::Demote)) => {
+                format!("docker node {} {node}", action.label())
+            }
+            Some(NodeAction::Remove) => format!("docker node rm {node}"),
+            _ => format!("docker node update --availability {} {node}", quoted(&self.values(&clean).to)),
+        }
+    }
+
+    fn title<'a>(&self, step: &'a Step) -> &'a str {
+        &step.member
+    }
+
+    fn effect(&self, step: &Step) -> String {
+        let TaskImpact { restarts, stays, .. } = step.effect;
+        let is_drain = self.action() == Some(NodeAction::Drain);
+        if is_drain { format!("{}{restarts} stop, {stays} stay", at_most(&self.tasks)) } else { String::new() }
+    }
+
+    fn task_words(&self, _: Direction) -> TaskWords {
+        TaskWords { target: "new", other: "stops" }
+    }
+
+    fn touched(&self) -> Vec<&ServiceId> {
+        self.tasks.iter().filter(|task| task.fate != TaskFate::Stays).map(|task| &task.service_id).collect()
+    }
+
+    fn spec(&self) -> Option<SpecChange<'_>> {
+        Some(SpecChange { edits: std::slice::from_ref(&self.edit), rest: &self.rest })
+    }
+
+    fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
+        let EditedObject::Node(node) = object else { return HeldValues::default() };
+        let has = |value: &Option<Value>| match self.edit.path.as_str() {
+            AVAILABILITY => value.as_ref().is_some_and(|value| value == node.availability.as_str()),
+            NODE_ROLE => value.as_ref().is_some_and(|value| value == node.role.as_str()),
+            // A node that exists is at the start of its removal.
+            _ => value.is_some(),
+        };
+        HeldValues { before: has(&self.edit.before), after: has(&self.edit.after) }
+    }
+}
+
+impl Step {
+    /// Returns the data of a step on a node.
+    pub fn node(&self) -> Option<&NodeStep> {
+        if let StepKind::Node(node) = &self.kind { Some(node) } else { None }
+    }
+
+    /// Returns what the step does with its node.
+    pub fn node_action(&self) -> Option<NodeAction> {
+        self.node()?.action()
+    }
+
+    /// Returns the tasks on a node that the step drains, with their predicted fates.
+    pub fn forecast(&self) -> &[TaskForecast] {
+        self.node().map_or(&[], |node| &node.tasks)
+    }
+}
+
+/// An action on a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NodeAction {
+    /// The node takes no tasks, and those on it move to other nodes.
+    Drain,
+    /// The node keeps its tasks and takes no new ones.
+    Pause,
+    /// The node takes tasks again.
+    Activate,
+    /// The node becomes a manager.
+    Promote,
+    /// The node becomes a worker.
+    Demote,
+    /// The swarm forgets the node, which is down. Nothing takes that back.
+    Remove,
+}
+
+impl NodeAction {
+    /// All actions, in the order in which they are offered.
+    pub const ALL: [Self; 6] = [Self::Drain, Self::Pause, Self::Activate, Self::Promote, Self::Demote, Self::Remove];
+
+    /// Returns the action's word, for verbs and for display.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Drain => "drain",
+            Self::Pause => "pause",
+            Self::Activate => "activate",
+            Self::Promote => "promote",
+            Self::Demote => "demote",
+            Self::Remove => "remove",
+        }
+    }
+
+    /// Returns a sentence about the action, for lists to pick from.
+    pub fn help(self) -> &'static str {
+        match self {
+            Self::Drain => "Stops its tasks; other nodes start those they accept.",
+            Self::Pause => "Lets it take no new tasks; those that run there stay.",
+            Self::Activate => "Lets it take tasks again.",
+            Self::Promote => "Makes it a manager.",
+            Self::Demote => "Makes it a worker.",
+            Self::Remove => "Lets the swarm forget it, if it never comes back.",
+        }
+    }
+
+    /// Returns the edited field of a node's spec, and its value afterwards. A removal edits the whole node, of which nothing
+    /// remains.
+    fn edit(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Drain => (AVAILABILITY, "drain"),
+            Self::Pause => (AVAILABILITY, "pause"),
+            Self::Activate => (AVAILABILITY, "active"),
+            Self::Promote => (NODE_ROLE, "manager"),
+            Self::Demote => (NODE_ROLE, "worker"),
+            Self::Remove => (WHOLE_NODE, ""),
+        }
+    }
+
+    /// Returns the action that sets a field of a node's spec to this value.
+    fn of_edit(path: &str, value: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|action| action.edit() == (path, value))
+    }
+
+    /// Returns the edit of a node's spec, with the value before it.
+    fn spec_edit(self, before: &str) -> SpecEdit {
+        let (path, after) = self.edit();
+        let after = (self != Self::Remove).then(|| after.into());
+        SpecEdit { path: path.to_owned(), before: Some(before.into()), after, kept: false }
+    }
+
+    /// Returns whether a node is already as after the action. Whether it is a manager is what the managers report: its
+    /// spec runs ahead.
+    pub fn is_done(self, node: &Node) -> bool {
+        match self {
+            Self::Promote => node.reachability.is_some(),
+            Self::Demote => node.reachability.is_none(),
+            Self::Remove => false,
+            _ => node.availability.as_str() == self.edit().1,
+        }
+    }
+}

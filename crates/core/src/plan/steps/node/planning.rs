@@ -1,0 +1,615 @@
+//! Plans that change nodes: whether they take tasks, or their role.
+
+use std::collections::BTreeSet;
+
+use super::drain_forecast::{DrainForecast, queries};
+use super::removal::no_return;
+use crate::finding::{Code, Finding, Severity};
+use crate::history::landings;
+use crate::id::NodeId;
+use crate::plan::planner::Planner;
+use crate::plan::{CandidateNode, NodeStep, StepKind};
+use crate::plan::{NodeAction, RollbackChoice, Step, TaskFate, TaskForecast, TaskImpact, UnitAction};
+use crate::registry::FactQuery;
+use crate::sanitize::clean;
+use crate::swarm::{AVAILABILITY, Availability, Node, NodeNames, WHOLE_NODE};
+
+/// The planned change of one node.
+pub(in crate::plan) type NodeTarget<'a> = (&'a Node, NodeAction);
+
+impl<'a> Planner<'a> {
+    /// Plans an action on nodes, given by their ids.
+    pub(in crate::plan) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
+        let (mut targets, world) = (Vec::new(), self.world);
+        for id in ids {
+            match world.nodes.get(id) {
+                Some(node) => targets.push((node, action)),
+                None => self.missing_node(id),
+            }
+        }
+        self.change_nodes(&targets);
+    }
+
+    /// Plans the way back from a change of nodes: each gets the availability and the role that it had before.
+    pub(in crate::plan) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
+        let history = self.world.history(self.group);
+        let entry = match to {
+            Some(RollbackChoice::Change(change)) => history.find(change),
+            Some(RollbackChoice::Image(text)) => history.find(text),
+            None => history.newest_ended(),
+        };
+        let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
+            let message = "no change of nodes that can be taken back";
+            let finding = Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), message);
+            return self.findings.push(finding.hint("run `pinnace history` to list the changes"));
+        };
+        let Some(record) = &entry.record else {
+            self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
+            return;
+        };
+        let (mut targets, mut seen, world) = (Vec::new(), BTreeSet::new(), self.world);
+        for (_, unit) in record.plan.active() {
+            let Some(step) = unit.node() else { continue };
+            if step.removes() {
+                self.findings.push(no_return(&unit.member));
+                continue;
+            }
+            // Of several edits of a node, the first has the value from before the change.
+            if !seen.insert(&step.node) {
+                continue;
+            }
+            let edit = &step.edit;
+            let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
+            match (world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
+                (Some(node), Some(action)) => targets.push((node, action)),
+                _ => self.missing_node(&unit.name),
+            }
+        }
+        self.change_nodes(&targets);
+    }
+
+    fn missing_node(&mut self, name: &str) {
+        let finding = Finding::new(Severity::Error, Code::NodeUnusable, clean(name), "the swarm has no such node");
+        self.findings.push(finding.hint("run `pinnace status` to list the nodes"));
+    }
+
+    fn change_nodes(&mut self, targets: &[NodeTarget<'a>]) {
+        let (done, open): (Vec<NodeTarget<'a>>, Vec<_>) =
+            targets.iter().copied().partition(|(node, action)| action.is_done(node));
+        for (node, action) in done {
+            let (path, value) = action.edit();
+            let state =
+                if path == AVAILABILITY { format!("availability is `{value}`") } else { format!("is a {value}") };
+            let finding =
+                Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), format!("{state} already"));
+            self.findings.push(finding);
+            self.push_node((node, action), (value, UnitAction::None), Vec::new(), Vec::new());
+        }
+        let leaving: BTreeSet<NodeId> =
+            open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
+        if !leaving.is_empty() {
+            self.wants.extend(queries(self.world, &leaving));
+        }
+        // No node may take the tasks of another one that is drained before it.
+        let pauses =
+            |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
+        for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
+            let why = "first paused, so that it takes no tasks of the other nodes".to_owned();
+            self.push_node((node, NodeAction::Pause), ("active", UnitAction::Update), vec![why], Vec::new());
+        }
+        let stays = |node: &Node| node.takes_tasks() && !leaving.contains(&node.id);
+        self.role_findings(&open);
+        self.removal_findings(&open);
+        let forecast = DrainForecast::new(self.world, &leaving, self.now);
+        for (node, action) in open {
+            let before = match action.edit().0 {
+                AVAILABILITY if pauses(node) => "pause",
+                AVAILABILITY | WHOLE_NODE => node.availability.as_str(),
+                _ => node.role.as_str(),
+            };
+            let mut tasks = if action == NodeAction::Drain { forecast.of_node(node) } else { Vec::new() };
+            for task in &mut tasks {
+                self.miss_image(task, node);
+            }
+            self.task_findings(node, &tasks);
+            let mut notes = self.node_notes(node, action, &tasks);
+            if action == NodeAction::Drain && !self.world.nodes.values().any(stays) {
+                notes.insert(0, "no node of the swarm takes tasks then: nothing that stops starts again".to_owned());
+            }
+            self.push_node((node, action), (before, UnitAction::Update), notes, tasks);
+        }
+    }
+
+    /// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
+    fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
+        let Some(service) = self.world.services.get(&task.service_id).filter(|_| task.fate == TaskFate::Moves) else {
+            return;
+        };
+        let own = self.node_name(node);
+        let has_image = |land: &CandidateNode| land.ran && land.node != own;
+        if self.is_image_gone(service)
+            && !landings(self.world, &task.group, service, service.image()).iter().any(has_image)
+        {
+            let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
+            (task.fate, task.why) = (TaskFate::MayStrand, why);
+        }
+    }
+
+    /// Returns the name of a node, with its id if others have the same host name.
+    pub(in crate::plan) fn node_name(&self, node: &Node) -> String {
+        NodeNames::new(self.world.nodes.values()).of(node)
+    }
+
+    /// Adds the unit of one edit of a node.
+    fn push_node(
+        &mut self,
+        (node, action): NodeTarget<'_>,
+        (before, doing): (&str, UnitAction),
+        notes: Vec<String>,
+        tasks: Vec<TaskForecast>,
+    ) {
+        let stays = tasks.iter().filter(|task| task.fate == TaskFate::Stays).count() as u64;
+        let effect = TaskImpact { restarts: tasks.len() as u64 - stays, stays, ..TaskImpact::default() };
+        let step = NodeStep { node: node.id.clone(), edit: action.spec_edit(before), rest: node.rest.clone(), tasks };
+        let member = self.node_name(node);
+        self.units.push(Step { member, notes, effect, ..Step::new(&node.hostname, doing, StepKind::Node(step)) });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use crate::finding::{Code, Severity};
+    use crate::plan::*;
+    use crate::registry::{Fact, FactQuery, Facts, LookupError};
+    use crate::sample;
+    use crate::swarm::{
+        Availability, COMPONENT, DATABASE, DB_NODE, Node, NodeState, Resources, RestartLimit, Role, Service,
+        ServiceMode, Task, TaskState,
+    };
+    use crate::time::Time;
+    use crate::world::{Observation, World};
+    use NodeAction::{Demote, Promote};
+    use TaskFate::{Ends, Lost, MayStrand, Moves, Stays, Stranded};
+
+    const GB: u64 = 1_000_000_000;
+
+    /// Returns a world of three nodes with 4 GB each, and these services with tasks on the named nodes.
+    fn world(services: &[(Service, &[&str])]) -> World {
+        let mut world = World::default();
+        let node = |name: &str| {
+            let mut node = sample::node(name);
+            node.offer.resources = Some(Resources { nano_cpus: 8 * GB, memory: 4 * GB, ..Resources::default() });
+            node
+        };
+        world.apply(Observation::Nodes(["a", "b", "c"].map(node).to_vec()), sample::NOW);
+        world.apply(Observation::Services(services.iter().map(|(service, _)| service.clone()).collect()), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        for (service, on) in services {
+            let task = |(slot, node): (u64, &&str)| Task {
+                slot: (service.mode != ServiceMode::Global).then_some(slot),
+                reserved: Some(std::sync::Arc::new(service.needs.reserved.clone())),
+                desired: if service.mode.is_job() { TaskState::Complete } else { TaskState::Running },
+                ..sample::task(&format!("{}-{slot}", service.name), service, node, TaskState::Running, 60)
+            };
+            let tasks = (1..).zip(*on).map(task).collect();
+            world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+        }
+        world
+    }
+
+    fn service(name: &str, replicas: u64, change: impl FnOnce(&mut Service)) -> Service {
+        let mut service = Service { mode: ServiceMode::Replicated(replicas), ..sample::service(name, "r/a:1") };
+        change(&mut service);
+        service
+    }
+
+    fn planned(world: &World, nodes: &[&str], action: NodeAction) -> PlanDraft {
+        let ids = nodes.iter().map(|name| format!("{name}-id").into()).collect();
+        plan(
+            &Goal::nodes(ids, action),
+            &PlanOptions::default(),
+            world,
+            &sample::unanswered(&["r/a:1", "r/a:2"]),
+            sample::NOW,
+        )
+    }
+
+    /// Changes the tasks of a service.
+    fn edit(world: &mut World, service: &Service, change: impl Fn(&mut Vec<Task>)) {
+        let mut tasks = world.tasks(&service.id).to_vec();
+        change(&mut tasks);
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+    }
+
+    #[test]
+    fn each_fate() {
+        let limit = |attempts| Some(std::sync::Arc::new(RestartLimit { attempts, window: std::time::Duration::ZERO }));
+        let heavy = |service: &mut Service| service.needs.reserved.memory = 3 * GB;
+        let services = [
+            (service("web", 2, |_| ()), &["a", "b"][..]),
+            (service("single", 1, |_| ()), &["a"]),
+            (service("bound", 1, |one| one.constraints = vec!["node.hostname==a".into()]), &["a"]),
+            (service("agent", 0, |one| one.mode = ServiceMode::Global), &["a", "b", "c"]),
+            (service("job", 0, |one| one.mode = ServiceMode::ReplicatedJob(1)), &["a"]),
+            (service("never", 1, |_| ()), &["a"]),
+            (service("used-up", 1, |_| ()), &["a"]),
+            (service("crashing", 1, |one| one.constraints = vec!["node.hostname==a".into()]), &["a"]),
+            (service("big", 1, heavy), &["a"]),
+            (service("also-big", 2, heavy), &["a", "b"]),
+            (service("rolling", 2, |one| one.places.image = "r/a:2".into()), &["a", "b"]),
+        ];
+        let mut world = world(&services);
+        let named = |name: &str| &services.iter().find(|(service, _)| service.name == name).unwrap().0;
+        edit(&mut world, named("never"), |tasks| tasks[0].restart_limit = limit(0));
+        edit(&mut world, named("used-up"), |tasks| {
+            tasks[0].restart_limit = limit(1);
+            tasks.push(Task {
+                id: "old".into(),
+                ..sample::task("old", named("used-up"), "b", TaskState::Shutdown, 900)
+            });
+        });
+        edit(&mut world, named("rolling"), |tasks| tasks[0].image = "r/a:1".into());
+        crash_loop(&mut world, named("crashing"), true);
+        let draft = planned(&world, &["a"], NodeAction::Drain);
+        assert_eq!(draft.wants, [].into());
+        let unit = &draft.plan.units[0];
+        let fate = |name: &str| {
+            let task = unit.forecast().iter().find(|task| task.service == name).unwrap();
+            (task.fate, task.is_last, task.returns_with.as_deref())
+        };
+        for (name, wanted) in [
+            ("web", (Moves, false, None)),
+            ("single", (Moves, true, None)),
+            ("bound", (Stranded, true, None)),
+            ("agent", (Ends, false, None)),
+            ("job", (Stays, false, None)),
+            ("never", (Lost, false, None)),
+            ("used-up", (Lost, false, None)),
+            // One of the two fits on the third node.
+            ("big", (MayStrand, true, None)),
+            ("also-big", (MayStrand, false, None)),
+            ("rolling", (Moves, false, Some("r/a:2"))),
+            ("crashing", (Stranded, false, None)),
+        ] {
+            assert_eq!(fate(name), wanted, "{name}");
+        }
+        assert!(unit.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", unit.notes);
+        assert!(unit.notes.last().unwrap().ends_with("2 of 3 managers remain, and no further one may be lost"));
+        let codes: Vec<_> =
+            draft.plan.findings.iter().map(|finding| (finding.severity, finding.code.as_str())).collect();
+        assert!(codes.iter().all(|(severity, _)| *severity == Severity::Warning), "{codes:?}");
+        for code in [Code::TaskLost, Code::TaskStranded, Code::ReturnsChanged] {
+            assert!(codes.iter().any(|(_, known)| *known == code.name()), "{codes:?}");
+        }
+    }
+
+    /// Lets the only task of a service fail again and again; the next one runs, or still waits for its start.
+    fn crash_loop(world: &mut World, service: &Service, is_waiting: bool) {
+        edit(world, service, |tasks| {
+            let crash = |ago: i64| Task {
+                desired: TaskState::Shutdown,
+                slot: tasks[0].slot,
+                created: Some(Time(sample::NOW.0 - (ago + 15) * 1000)),
+                ..sample::task(&format!("crash-{ago}"), service, "a", TaskState::Failed, ago)
+            };
+            let crashes = [crash(40), crash(20), crash(2)];
+            let state = if is_waiting { TaskState::Ready } else { TaskState::Running };
+            tasks[0] = Task { desired: state.clone(), ..sample::task("next", service, "a", state, 1) };
+            tasks[0].slot = crashes[0].slot;
+            tasks.extend(crashes);
+        });
+    }
+
+    #[test]
+    fn a_service_that_keeps_failing_counts_the_same_while_its_task_runs_and_between_two_tries() {
+        let (web, crashing) = (service("web", 1, |_| ()), service("crashing", 1, |_| ()));
+        let plan_of = |is_waiting| {
+            let mut world = world(&[(web.clone(), &["a"]), (crashing.clone(), &["a"])]);
+            crash_loop(&mut world, &crashing, is_waiting);
+            planned(&world, &["a"], NodeAction::Drain).plan
+        };
+        let (between, running) = (plan_of(true), plan_of(false));
+        let told = |plan: &Plan| (plan.units[0].effect, plan.units[0].notes.clone(), plan.units[0].forecast_lines());
+        assert_eq!(told(&between), told(&running));
+        let unit = &between.units[0];
+        assert!(unit.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", unit.notes);
+        // What the plan says to move is what the change waits for.
+        let lines = unit.forecast_lines();
+        let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
+        assert_eq!(lines, [("down meanwhile", "web"), ("keeps failing", "crashing")]);
+        assert_eq!(unit.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
+    }
+
+    #[test]
+    fn several_nodes_are_paused_before_the_first_is_drained() {
+        let services = [(service("web", 1, |one| one.constraints = vec!["node.hostname!=c".into()]), &["a"][..])];
+        let world = world(&services);
+        let draft = planned(&world, &["a", "b"], NodeAction::Drain);
+        let steps: Vec<_> = draft
+            .plan
+            .units
+            .iter()
+            .map(|unit| (unit.name.as_str(), unit.plain_values().map(|values| (values.from, values.to)).unwrap()))
+            .collect();
+        let value = |from: &str, to: &str| (from.to_owned(), to.to_owned());
+        let wanted = [
+            ("a", value("active", "pause")),
+            ("b", value("active", "pause")),
+            ("a", value("pause", "drain")),
+            ("b", value("pause", "drain")),
+        ];
+        assert_eq!(steps, wanted);
+        // Alone, it would move to the other one.
+        assert_eq!(draft.plan.units[2].forecast()[0].fate, TaskFate::Stranded);
+        assert_eq!(planned(&world, &["a"], NodeAction::Drain).plan.units[0].forecast()[0].fate, TaskFate::Moves);
+    }
+
+    #[test]
+    fn what_makes_a_drain_stale() {
+        let (web, job) = (service("web", 1, |_| ()), service("job", 0, |one| one.mode = ServiceMode::ReplicatedJob(1)));
+        let mut world = world(&[(web.clone(), &["a"]), (job.clone(), &[])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!((before.v, before.kind), (2, PlanKind::Nodes));
+        edit(&mut world, &web, |tasks| tasks[0].id = "successor".into());
+        assert_eq!(moved(&before, &planned(&world, &["a"], NodeAction::Drain).plan, &world), None);
+        edit(&mut world, &web, |tasks| {
+            tasks[0].restart_limit =
+                Some(std::sync::Arc::new(RestartLimit { attempts: 0, window: std::time::Duration::ZERO }));
+        });
+        let now = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!(
+            moved(&before, &now, &world).as_deref(),
+            Some("a drain of a would do something else to its tasks now")
+        );
+        let drained = |node: &str| Node {
+            availability: if node == "a" { Availability::Drain } else { Availability::Active },
+            ..sample::node(node)
+        };
+        world.apply(Observation::Nodes(["a", "b", "c"].map(drained).to_vec()), sample::NOW);
+        let draft = planned(&world, &["a"], NodeAction::Drain);
+        assert!(draft.plan.has_nothing_to_do(), "{:?}", draft.plan.findings);
+        assert!(moved(&before, &draft.plan, &world).is_some());
+    }
+
+    #[test]
+    fn a_successor_without_an_image_is_told_also_after_the_registry_was_forgotten() {
+        let web = service("web", 1, |_| ());
+        let world = world(&[(web, &["a"])]);
+        let drain = |facts: &Facts| {
+            plan(
+                &Goal::nodes(vec!["a-id".into()], NodeAction::Drain),
+                &PlanOptions::default(),
+                &world,
+                facts,
+                sample::NOW,
+            )
+        };
+        let mut facts = Facts::default();
+        facts.learn("r/a:1", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
+        assert_eq!(drain(&facts).plan.units[0].forecast()[0].fate, MayStrand);
+        facts.forget_tags();
+        assert_eq!(drain(&facts).wants, [FactQuery::Image("r/a:1".into())].into());
+    }
+
+    #[test]
+    fn unread_histories_are_asked_for_where_they_decide() {
+        let (web, limited) = (service("web", 1, |_| ()), service("limited", 1, |_| ()));
+        let job = service("job", 0, |one| one.mode = ServiceMode::GlobalJob);
+        let known = world(&[(web.clone(), &["a"]), (limited.clone(), &["a"]), (job.clone(), &[])]);
+        let mut fresh = world(&[]);
+        fresh.apply(Observation::Services(vec![web.clone(), limited.clone(), job.clone()]), sample::NOW);
+        let mut tasks = [&web, &limited].map(|service| known.tasks(&service.id)[0].clone()).to_vec();
+        tasks[1].restart_limit =
+            Some(std::sync::Arc::new(RestartLimit { attempts: 3, window: std::time::Duration::ZERO }));
+        fresh.apply(Observation::Running { of: None, tasks }, sample::NOW);
+        let wants = planned(&fresh, &["a"], NodeAction::Drain).wants;
+        assert_eq!(wants, [&limited, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());
+    }
+
+    /// Returns managers by name, each with whether it is reachable, and workers without.
+    fn managers(nodes: &[(&str, Option<bool>)]) -> World {
+        let mut world = World::default();
+        let node = |(name, reachable): &(&str, Option<bool>)| Node {
+            role: if reachable.is_some() { Role::Manager } else { Role::Worker },
+            reachability: reachable.map(|reachable| if reachable { "reachable" } else { "unreachable" }.to_owned()),
+            ..sample::node(name)
+        };
+        world.apply(Observation::Nodes(nodes.iter().map(node).collect()), sample::NOW);
+        world.apply(Observation::Slots(Vec::new()), sample::NOW);
+        world
+    }
+
+    #[test]
+    fn no_sequence_of_plans_loses_the_majority() {
+        let names = ["a", "b", "c", "d", "e"];
+        // All sequences of four actions on five nodes, of which the first three are managers.
+        for sequence in 0..10_usize.pow(4) {
+            let mut nodes: Vec<(&str, Option<bool>)> =
+                names.iter().enumerate().map(|(at, name)| (*name, (at < 3).then_some(at != sequence % 4))).collect();
+            let mut left = sequence;
+            for _ in 0..4 {
+                let (at, action) = (left % 5, if left % 10 < 5 { Promote } else { Demote });
+                left /= 10;
+                let draft = planned(&managers(&nodes), &[names[at]], action);
+                if draft.plan.active().next().is_none() {
+                    continue;
+                }
+                nodes[at].1 = (action == Promote).then_some(true);
+                let members = nodes.iter().filter(|(_, manager)| manager.is_some()).count();
+                let reachable = nodes.iter().filter(|(_, manager)| *manager == Some(true)).count();
+                assert!(reachable > members / 2, "{sequence}: {nodes:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn roles_with_their_severity() {
+        let told = |nodes: &[(&str, Option<bool>)], name: &str, action| {
+            let plan = planned(&managers(nodes), &[name], action).plan;
+            plan.findings.iter().map(|finding| format!("{}: {}", finding.severity, finding.message)).collect::<Vec<_>>()
+        };
+        let (up, lost) = (Some(true), Some(false));
+        for (nodes, name, action, wanted) in [
+            (
+                vec![("a", up), ("b", up), ("c", up), ("d", up), ("e", up)],
+                "a",
+                Demote,
+                "info: 4 managers tolerate no more losses than 3",
+            ),
+            (vec![("a", up), ("b", up), ("c", up)], "a", Demote, "warning: 2 managers remain, and neither may be lost"),
+            (vec![("a", up), ("b", up)], "a", Demote, "warning: 1 manager remains, and it may not be lost"),
+            (vec![("a", up), ("b", None)], "a", Demote, "error: it is the last manager"),
+            (
+                vec![("a", up), ("b", up), ("c", lost)],
+                "a",
+                Demote,
+                "error: 1 of 2 managers would be reachable: no majority",
+            ),
+            (vec![("a", up), ("b", up), ("c", lost)], "c", Demote, "info: 2 managers remain, and neither may be lost"),
+            (
+                vec![("a", up), ("b", up), ("c", up), ("d", None)],
+                "d",
+                Promote,
+                "info: 4 managers tolerate no more losses than 3",
+            ),
+            (vec![("a", up), ("b", None)], "b", Demote, "info: is a worker already"),
+        ] {
+            assert_eq!(told(&nodes, name, action), [wanted], "{nodes:?} {name}");
+        }
+    }
+
+    #[test]
+    fn a_drain_says_which_db_node_loses_its_last_instance() {
+        let instance = |member: &str, host: &str| {
+            service(&format!("pg-{member}-{host}"), 1, |one| {
+                one.constraints = vec![format!("node.hostname=={host}")];
+                let labels = [(DATABASE, "shop"), (COMPONENT, "postgres"), (DB_NODE, member)];
+                one.labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+            })
+        };
+        let instances = [
+            (instance("n1", "a"), &["a"][..]),
+            (instance("n1", "b"), &["b"]),
+            (instance("n2", "a"), &["a"]),
+            (instance("n3", "a"), &["a"]),
+            (instance("n3", "c"), &["c"]),
+        ];
+        let mut world = world(&instances);
+        let told = |world: &World, nodes: &[&str]| {
+            let plan = planned(world, nodes, NodeAction::Drain).plan;
+            let of_a = plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint);
+            (
+                of_a.collect::<Vec<_>>(),
+                plan.units.iter().find_map(|unit| unit.forecast_lines().first().cloned()).unwrap(),
+            )
+        };
+        let also = |member: &str| {
+            format!("{member} also runs on another node: fail over first if this instance is the primary")
+        };
+        let down = |member: &str| format!("{member} runs nowhere else: it is down until this node is active again");
+        let (hints, line) = told(&world, &["a"]);
+        assert_eq!(hints, [also("n1"), down("n2"), also("n3")]);
+        assert_eq!(line.tasks, "pg-n1-a (db node n1), pg-n2-a (db node n2, runs nowhere else), pg-n3-a (db node n3)");
+        // The other node leaves as well.
+        assert_eq!(told(&world, &["a", "b"]).0, [down("n1"), down("n2"), also("n3")]);
+        // Another instance that fails is none; one on a node without contact may run.
+        edit(&mut world, &instances[1].0, |tasks| tasks[0].state = TaskState::Failed);
+        let mut nodes: Vec<Node> = world.nodes.values().cloned().collect();
+        nodes.iter_mut().find(|node| node.hostname == "c").unwrap().state = NodeState::Down;
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        let unknown =
+            "it is not known whether n3 runs elsewhere: it may be down until this node is active again".to_owned();
+        assert_eq!(told(&world, &["a"]).0, [down("n1"), down("n2"), unknown]);
+    }
+
+    #[test]
+    fn what_is_lost_with_a_removed_node() {
+        let services = [
+            (service("bound", 1, |one| one.constraints = vec!["node.labels.disk==ssd".into()]), &["c"][..]),
+            (service("web", 2, |_| ()), &["a", "c"]),
+            (service("stopped", 0, |one| one.constraints = vec!["node.hostname==c".into()]), &[]),
+        ];
+        let world = world(&services);
+        let removed = |change: &dyn Fn(&mut Node)| {
+            let (mut world, mut nodes) = (world.clone(), world.nodes.values().cloned().collect::<Vec<_>>());
+            let node = nodes.iter_mut().find(|node| node.hostname == "c").unwrap();
+            node.labels = [("disk".to_owned(), "ssd".to_owned())].into();
+            (node.role, node.reachability, node.state) = (Role::Worker, None, NodeState::Down);
+            change(node);
+            world.apply(Observation::Nodes(nodes), sample::NOW);
+            planned(&world, &["c"], NodeAction::Remove).plan
+        };
+        let plan = removed(&|_| ());
+        let codes: Vec<_> =
+            plan.findings.iter().map(|one| (one.severity, one.code.as_str(), one.subject.as_str())).collect();
+        let wanted = [(Code::NodeRemoval, "c"), (Code::TaskStranded, "bound")];
+        assert_eq!(codes, wanted.map(|(code, subject)| (Severity::Warning, code.name(), subject)));
+        let notes = plan.units[0].notes.join("; ");
+        assert!(notes.contains("2 tasks on it (bound, web)") && notes.contains("disk=ssd"), "{notes}");
+        assert!(plan.is_irreversible() && plan.units[0].edits()[0].after.is_none());
+        for (change, why) in [
+            (&(|node: &mut Node| node.state = NodeState::Ready) as &dyn Fn(&mut Node), "only a node that is down"),
+            (&|node| node.state = NodeState::Unknown, "only a node that is down"),
+            (&|node| node.role = Role::Manager, "it is a manager"),
+            (&|node| node.reachability = Some("unreachable".into()), "it is a manager"),
+        ] {
+            let plan = removed(change);
+            assert_eq!((plan.units[0].action, plan.findings.len()), (UnitAction::Blocked, 1));
+            assert!(plan.findings[0].message.contains(why), "{:?}", plan.findings);
+        }
+        assert_ne!(plan.id, removed(&|node| node.availability = Availability::Drain).id, "it was edited meanwhile");
+    }
+
+    use crate::swarm::{UpdateState, UpdateStatus};
+
+    /// Lets an update replace the only task of a service on node `a`: the one before stops, and the next one waits for that, so that
+    /// no list of running tasks has either.
+    fn replaced(world: &mut World, service: &Service, state: &TaskState) {
+        edit(world, service, |tasks| {
+            tasks.truncate(1);
+            tasks[0].desired = TaskState::Shutdown;
+            let next = sample::task("next", service, "a", state.clone(), 1);
+            tasks.push(Task { desired: TaskState::Ready, ..next });
+        });
+    }
+
+    #[test]
+    fn a_drain_stops_the_task_that_an_update_is_about_to_start() {
+        let updating = |one: &mut Service| {
+            let state = UpdateState::Updating;
+            one.update = Some(UpdateStatus { state, message: String::new(), started: None, completed: None });
+        };
+        let bound = service("bound", 1, |one| {
+            updating(one);
+            one.constraints = vec!["node.hostname==a".into()];
+        });
+        let (web, api) = (service("web", 1, updating), service("api", 1, |_| ()));
+        let mut world = world(&[(bound.clone(), &["a"]), (web.clone(), &["a"]), (api, &["a"])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        for state in [TaskState::Assigned, TaskState::Preparing, TaskState::Ready] {
+            replaced(&mut world, &bound, &state);
+            replaced(&mut world, &web, &state);
+            let now = planned(&world, &["a"], NodeAction::Drain).plan;
+            let unit = &now.units[0];
+            let fates: Vec<_> = unit.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
+            assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
+            assert!(unit.notes[0].starts_with("3 tasks stop at once"), "{:?}", unit.notes);
+            assert!(now.findings.iter().any(|finding| finding.is(Code::TaskStranded)), "{:?}", now.findings);
+            assert_eq!(moved(&before, &now, &world), None, "{state:?}");
+        }
+    }
+
+    #[test]
+    fn a_drain_is_stale_once_it_would_stop_a_service_that_it_does_not_name() {
+        let (web, api) = (service("web", 1, |_| ()), service("api", 2, |_| ()));
+        let mut world = world(&[(web.clone(), &["b"]), (api, &["a", "b"])]);
+        let before = planned(&world, &["a"], NodeAction::Drain).plan;
+        edit(&mut world, &web, |tasks| tasks[0].node = Some("a-id".into()));
+        // It has another task elsewhere, and so only moves.
+        edit(&mut world, &web, |tasks| tasks.push(sample::task("other", &web, "c", TaskState::Running, 60)));
+        let now = planned(&world, &["a"], NodeAction::Drain).plan;
+        assert_eq!(moved(&before, &now, &world).as_deref(), Some("a drain of a would also stop web now"));
+        assert_eq!(moved(&now, &before, &world), None, "a plan that names more than it stops does no harm");
+    }
+}

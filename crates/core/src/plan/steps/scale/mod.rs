@@ -1,0 +1,121 @@
+//! The step that sets the number of replicas of a service.
+
+pub mod judge;
+pub(in crate::plan) mod planning;
+
+use serde_json::Value;
+
+use super::{
+    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind,
+    StepService, Target, TaskWords, UnitAction, Values,
+};
+use crate::id::ServiceId;
+use crate::journal::Direction;
+use crate::plan::edits::SpecEdit;
+use crate::sanitize::quoted;
+use crate::swarm::{ServiceMode, UntouchedHash};
+
+/// The data of a step that sets the number of replicas.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScaleStep {
+    /// The service.
+    pub service: ServiceId,
+    /// The edit of the number.
+    pub edit: SpecEdit,
+    /// The hash of all other editable fields of the spec.
+    pub rest: UntouchedHash,
+    /// The image that the service runs, and keeps.
+    pub image: SpecImage,
+    /// How that image had fared when the plan was made.
+    pub fared: ImageRecord,
+    /// The nodes with room for new tasks.
+    pub lands: Vec<CandidateNode>,
+}
+
+/// The number of replicas before and after a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Replicas {
+    /// The number before.
+    pub from: u64,
+    /// The wanted number.
+    pub to: u64,
+}
+
+impl ScaleStep {
+    /// Returns the numbers in a direction. The engine takes an absent one as 1.
+    pub fn replicas(&self, direction: Direction) -> Replicas {
+        let [from, to] =
+            [&self.edit.before, &self.edit.after].map(|value| value.as_ref().and_then(Value::as_u64).unwrap_or(1));
+        if direction == Direction::Forward { Replicas { from, to } } else { Replicas { from: to, to: from } }
+    }
+}
+
+impl Describe for ScaleStep {
+    fn target(&self) -> Target<'_> {
+        Target::Service(&self.service)
+    }
+
+    fn label(&self, action: UnitAction) -> &'static str {
+        match self.replicas(Direction::Forward) {
+            _ if action != UnitAction::Update => action.label(),
+            Replicas { to: 0, .. } => "stop",
+            Replicas { from: 0, .. } => "start",
+            _ => "scale",
+        }
+    }
+
+    fn values(&self, _: &dyn Fn(&str) -> String) -> Values {
+        let Replicas { from, to } = self.replicas(Direction::Forward);
+        Values { from: counted(from), to: counted(to) }
+    }
+
+    fn inverse(&self) -> Inverse {
+        Inverse::Restore
+    }
+
+    fn command(&self, step: &Step) -> String {
+        format!("docker service scale {}", quoted(&format!("{}={}", step.name, self.replicas(Direction::Forward).to)))
+    }
+
+    fn task_words(&self, direction: Direction) -> TaskWords {
+        match self.replicas(direction) {
+            // What runs of a stopped service still ends.
+            Replicas { from: 0, .. } if direction == Direction::Forward => TaskWords { target: "new", other: "ends" },
+            Replicas { from, to } if to < from => TaskWords { target: "stays", other: "ends" },
+            _ => TaskWords { target: "new", other: "stays" },
+        }
+    }
+
+    fn service(&self) -> Option<StepService<'_>> {
+        Some(StepService {
+            id: &self.service,
+            from: &self.image,
+            to: &self.image,
+            fared: self.fared,
+            lands: &self.lands,
+        })
+    }
+
+    fn spec(&self) -> Option<SpecChange<'_>> {
+        Some(SpecChange { edits: std::slice::from_ref(&self.edit), rest: &self.rest })
+    }
+
+    fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
+        let has =
+            |count| matches!(object, EditedObject::Service(service) if service.mode == ServiceMode::Replicated(count));
+        let Replicas { from, to } = self.replicas(Direction::Forward);
+        HeldValues { before: has(from), after: has(to) }
+    }
+}
+
+impl Step {
+    /// Returns the number of replicas before and after, if the step sets it.
+    pub fn replicas(&self) -> Option<Replicas> {
+        if let StepKind::Scale(scale) = &self.kind { Some(scale.replicas(Direction::Forward)) } else { None }
+    }
+}
+
+/// Formats a number of replicas: `1 replica`, `3 replicas`.
+pub fn counted(count: u64) -> String {
+    if count == 1 { "1 replica".to_owned() } else { format!("{count} replicas") }
+}

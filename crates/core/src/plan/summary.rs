@@ -1,0 +1,151 @@
+//! A plan in one line: for the journal, the history and the screens.
+
+use super::{Plan, PlanKind, Step, UnitAction, Values, at_most, plural};
+use crate::image::{ImageRef, image_at};
+use crate::sanitize::clean;
+
+impl Plan {
+    /// Describes the plan: `update pg:17.10 on n1, n2`, or `… on 3 services of n1`.
+    pub fn summary(&self) -> String {
+        if self.kind == PlanKind::Nodes {
+            return self.describe_nodes();
+        }
+        let what = |step: &Step| {
+            let short = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), |image| image.short(true));
+            let Values { from, to } = step.values(short);
+            match step.image() {
+                None => format!("{from} → {to}"),
+                Some(_) if self.kind == PlanKind::Redeploy => format!("redeploy {to}"),
+                Some(image) if image.undoes_rollback => format!("undo rollback, to {to}"),
+                Some(_) => format!("{} {to}", step.action.as_str()),
+            }
+        };
+        let lines = members_by(self.active().map(|(_, step)| step), what);
+        if lines.is_empty() {
+            return "pins only".into();
+        }
+        let text = |(what, mut members): (String, Vec<&str>)| {
+            let count = members.len();
+            members.dedup();
+            if members.len() == count {
+                return format!("{what} on {}", members.join(", "));
+            }
+            format!("{what} on {count} {} of {}", plural(count, "service"), members.join(", "))
+        };
+        lines.into_iter().map(text).collect::<Vec<_>>().join("; ")
+    }
+
+    /// Describes the effect on tasks: `2 services · 3 tasks to start, 1 task stays`.
+    pub fn headline(&self) -> String {
+        let active: Vec<&Step> = self.active().map(|(_, unit)| unit).collect();
+        let sum = |count: fn(&Step) -> u64| active.iter().map(|unit| count(unit)).fold(0, u64::saturating_add);
+        let (starts, stays) =
+            (sum(|unit| unit.effect.restarts.saturating_add(unit.effect.starts)), sum(|unit| unit.effect.stays));
+        let ends = sum(|unit| unit.effect.ends);
+        if self.has_nothing_to_do() {
+            return "nothing to do".to_owned();
+        }
+        if active.is_empty() {
+            let blocked = self.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
+            return match blocked {
+                0 => "pins only: no service changes".to_owned(),
+                _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
+            };
+        }
+        if self.kind == PlanKind::Nodes {
+            return format!("{}{}", self.describe_nodes(), leaving(&active));
+        }
+        let count = active.len();
+        let tasks = |count: u64, verb: &str| {
+            let verb = if count == 1 { format!("{verb}s") } else { verb.to_owned() };
+            format!("{count} {} {verb}", plural(usize::try_from(count).unwrap_or(2), "task"))
+        };
+        let stays = if stays == 0 { String::new() } else { format!(", {}", tasks(stays, "stay")) };
+        let most = active.iter().map(|unit| unit.effect.at_most()).max().unwrap_or_default();
+        let effect = match (starts, ends) {
+            (0, 1..) => tasks(ends, "end"),
+            (0, 0) if stays.is_empty() => "no task runs".to_owned(),
+            _ => format!("{most}{starts} {} to start", plural(usize::try_from(starts).unwrap_or(2), "task")),
+        };
+        let ends = if starts > 0 && ends > 0 { format!(", {}", tasks(ends, "end")) } else { String::new() };
+        format!("{count} {} · {effect}{ends}{stays}", plural(count, "service"))
+    }
+
+    /// Describes what the plan leads to in a few words: `rollback to 1.6@ab12`, `web to 3 replicas`.
+    pub fn aim(&self) -> String {
+        let mut active = self.active().map(|(_, step)| step);
+        let Some(first) = active.next() else { return "pins only".to_owned() };
+        if self.kind == PlanKind::Nodes {
+            return self.describe_nodes();
+        }
+        let to = first.values(image_at).to;
+        if first.image().is_none() {
+            let others = active.count();
+            let more = if others == 0 { String::new() } else { format!(" and {others} more") };
+            return format!("{} to {to}{more}", clean(&first.member));
+        }
+        let target = |step: &Step| step.values(str::to_owned).to;
+        let more = if active.all(|step| target(step) == target(first)) { "" } else { " and others" };
+        format!("{}{to}{more}", self.image_verb())
+    }
+
+    /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.
+    pub fn describe_nodes(&self) -> String {
+        let is_last = |(at, step): &(usize, &Step)| {
+            !self.active().any(|(later, other)| later > *at && other.target() == step.target())
+        };
+        let lines = members_by(self.active().filter(is_last).map(|(_, step)| step), |step| step.label().to_owned());
+        lines.iter().map(|(what, members)| format!("{what} {}", members.join(", "))).collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// Describes how many tasks have to leave the nodes of a drain; empty for any other change of nodes.
+fn leaving(units: &[&Step]) -> String {
+    if units.iter().all(|unit| unit.forecast().is_empty()) {
+        return String::new();
+    }
+    let sum = |count: fn(&Step) -> u64| units.iter().map(|unit| count(unit)).sum::<u64>();
+    let (stop, stay) = (sum(|unit| unit.effect.restarts), sum(|unit| unit.effect.stays));
+    let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
+    let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
+    let most = units.iter().map(|unit| at_most(unit.forecast())).max().unwrap_or_default();
+    format!(" · {most}{stop} {noun} to stop{stay}")
+}
+
+/// Groups the members of steps by what happens to them, in the order of the plan.
+fn members_by<'a>(
+    steps: impl Iterator<Item = &'a Step>,
+    what: impl Fn(&Step) -> String,
+) -> Vec<(String, Vec<&'a str>)> {
+    let mut lines: Vec<(String, Vec<&str>)> = Vec::new();
+    for step in steps {
+        let what = what(step);
+        match lines.iter_mut().find(|(known, _)| *known == what) {
+            Some((_, members)) => members.push(&step.member),
+            None => lines.push((what, vec![&step.member])),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_headline_counts_what_the_units_count() {
+        let headline = |effect: serde_json::Value| {
+            let image = serde_json::json!({"image": "", "digest": null});
+            let unit = serde_json::json!({"service": "a", "service_id": "a", "member": "a", "node": "", "action": "new",
+                "from": image, "to": image, "reasons": [], "rest": "", "effect": effect});
+            let plan = serde_json::json!({"v": 1, "id": "", "created": "", "group": "stack/s", "parent": 0, "kind": "pin",
+                "units": [unit], "findings": []});
+            serde_json::from_value::<Plan>(plan).unwrap().headline()
+        };
+        let impact =
+            |restarts: u64, may_keep: bool| serde_json::json!({"restarts": restarts, "stays": 0, "may_keep": may_keep});
+        assert_eq!(headline(impact(3, true)), "1 service · up to 3 tasks to start");
+        assert_eq!(headline(impact(3, false)), "1 service · 3 tasks to start");
+        assert_eq!(headline(impact(0, false)), "1 service · no task runs");
+    }
+}

@@ -1,0 +1,147 @@
+//! The driver of a step that gives a service an image.
+
+use std::collections::BTreeSet;
+
+use super::Turn;
+use super::service::{self, Aim, Reading, ServiceMemory};
+use super::spec_edit::watch::{Watch, WatchEnd};
+use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
+use crate::cluster::Cluster;
+use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, UnitStep, overtaken};
+use pinnace_core::check::{planned_update, refusal};
+use pinnace_core::finding::Severity;
+use pinnace_core::id::ServiceId;
+use pinnace_core::image::ImageRef;
+use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::plan::{CredentialOrigin, ImageStep, UnitAction, assess_image};
+use pinnace_core::problem::Problem;
+use pinnace_core::registry::LookupError;
+use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
+
+impl SpecEditor for ImageStep {
+    type Revision = ServiceRevision;
+    type Memory = ServiceMemory;
+
+    fn id(&self) -> &ServiceId {
+        &self.service
+    }
+
+    fn moved(&self, now: &ServiceRevision, name: &str, is_before: bool) -> Option<String> {
+        service::other_image(now, name, &self.from.image).filter(|_| !is_before)
+    }
+
+    fn overtaken(&self, now: &ServiceRevision, direction: Direction) -> String {
+        overtaken(&now.service, self.toward(direction))
+    }
+
+    /// Looks the image up again. A registry that does not answer only gives a note, as it answered when the plan was made. Nothing
+    /// is looked up for a rollback, or for an update that is already in the spec.
+    async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
+        let Turn { at, step, direction } = turn;
+        if direction == Direction::Back || step.action != UnitAction::Update {
+            return Ok(None);
+        }
+        let has_landed = |now: ServiceRevision| now.fields(turn) == EditedFieldsState::Target;
+        if run.state_of(at) != UnitState::Untouched && spec_edit::read(self, run, &mut 0).await?.is_none_or(has_landed)
+        {
+            return Ok(None);
+        }
+        run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Verify, direction });
+        let Ok(image) = ImageRef::parse(&self.to.image) else { return Ok(None) };
+        let fact = service::look_up(&run.cluster, &image).await;
+        let Some(why) = fact.failed() else { return Ok(None) };
+        let refusal = refusal(&image, why);
+        // The operator's credentials are not those of the nodes: they matter only if they are sent with the update.
+        let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
+        if *why == LookupError::NotFound || why.is_blocked() || is_ours {
+            return Ok(Some(Problem::new(
+                format!("not started: {}, unlike when the plan was made", refusal.cause),
+                refusal.hint,
+            )));
+        }
+        let text = format!("its image could not be verified again: {}", refusal.cause);
+        run.emit(ChangeEventKind::Noted { unit: at, text });
+        Ok(None)
+    }
+
+    async fn prepare(&self, run: &ChangeRun, turn: Turn<'_>, now: &ServiceRevision) -> Result<Preparation, Problem> {
+        if turn.direction == Direction::Forward
+            && let Some(problem) = nowhere(&run.cluster.docker, &now.service).await
+        {
+            return Err(problem);
+        }
+        let hint = "log in (`docker login`, or `L` in the console), or plan without sending credentials";
+        let auth = credentials(self, &run.cluster, &now.service, turn.direction).await;
+        service::prepare(&run.cluster.docker, &self.service, auth.map_err(|why| Problem::new(why, hint))?).await
+    }
+
+    fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ServiceMemory {
+        ServiceMemory::new(known)
+    }
+
+    async fn observe(
+        &self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        memory: &mut ServiceMemory,
+    ) -> Option<WatchEnd> {
+        let Turn { step, direction, .. } = watch.turn;
+        let seen = match Reading::take(run, watch, &self.service).await {
+            Ok(seen) => seen,
+            Err(end) => return end,
+        };
+        let aim = Aim { image: self.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
+        let look = memory.take_in(watch, &seen, aim);
+        let verdict = assess_image(&look);
+        service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
+        let end = memory.follow(run, watch, &seen, verdict).await?;
+        let had_tasks = direction == Direction::Forward && step.effect.restarts + step.effect.stays > 0;
+        if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
+            let why = "another client set 0 replicas: it is not known whether the new image runs well";
+            return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
+        }
+        Some(end)
+    }
+
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ServiceMemory, problem: Problem) -> Problem {
+        memory.explain(&run.cluster, self.toward(turn.direction), problem).await
+    }
+}
+
+/// Returns why no node can run a new task: the update would only stop the old one.
+async fn nowhere(docker: &Docker, service: &Service) -> Option<Problem> {
+    let nodes = nodes_by_id(docker.nodes().await.ok()?);
+    let said = planned_update::unplaceable(service, &nodes)
+        .or_else(|| planned_update::nodes(service, &candidates(service, nodes.values())))?;
+    (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).causing("not started"))
+}
+
+/// Returns the registry credentials for a POST, as the plan says. `Err` holds why the operator's are unavailable.
+async fn credentials(
+    step: &ImageStep,
+    cluster: &Cluster,
+    service: &Service,
+    direction: Direction,
+) -> Result<UpdateCredentials, String> {
+    let previous = service.previous.as_ref();
+    match (direction, step.credentials) {
+        // The previous spec is the one from before our update: the engine keeps the service's own credentials with it. After
+        // another client's post, or a fence, they are lost there, and those in the present spec stay.
+        (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)
+            if previous.is_some_and(|previous| previous.image == step.from.image) =>
+        {
+            Ok(UpdateCredentials::Previous)
+        }
+        (Direction::Forward, CredentialOrigin::Previous) if previous.is_some() => Ok(UpdateCredentials::Previous),
+        (Direction::Forward, CredentialOrigin::Operator) => {
+            let image = ImageRef::parse(&step.to.image).map_err(|error| error.to_string())?;
+            let header = cluster.credentials().header(&image).await.map_err(|error| error.to_string())?;
+            let none = || format!("the plan sends your credentials for {}, and this machine has none", image.host);
+            header.map(UpdateCredentials::Operator).ok_or_else(none)
+        }
+        _ => Ok(UpdateCredentials::Stored),
+    }
+}

@@ -1,0 +1,86 @@
+//! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
+
+mod image;
+mod node;
+mod scale;
+mod service;
+mod spec_edit;
+
+use futures_util::future::{BoxFuture, FutureExt as _, ok};
+
+use super::lease::LeaseLost;
+use super::run::ChangeRun;
+use crate::docker::{Docker, DockerError};
+use pinnace_core::journal::{Direction, UnitState, UpdateIntent};
+use pinnace_core::plan::{Step, StepKind};
+
+/// A step of the running change, and the direction in which it is taken.
+#[derive(Clone, Copy)]
+pub(super) struct Turn<'a> {
+    /// The step's index in the plan.
+    at: usize,
+    step: &'a Step,
+    direction: Direction,
+}
+
+/// What the executor asks of a kind of step. A kind that writes nothing implements only `act`.
+pub(super) trait Driver: Sync {
+    /// Takes the step, or takes it back, and marks its result in the slot. Returns without a result when an order interrupts it,
+    /// and can be called again for a step that an earlier owner has begun.
+    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>>;
+
+    /// Describes how the target differs from what the plan saw, before the change is claimed; `None` if it does not.
+    fn moved<'a>(&'a self, _: &'a Docker, _: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
+        ok(None).boxed()
+    }
+
+    /// Marks a step that is done if its result has been lost since; asked after a takeover.
+    fn recheck<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        ok(()).boxed()
+    }
+
+    /// Makes sure that an announced write can no longer be carried out, and returns whether it was. `index` is the version that
+    /// the write was announced for.
+    fn fence<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>, _index: u64) -> BoxFuture<'a, Result<bool, LeaseLost>> {
+        ok(false).boxed()
+    }
+}
+
+pub(super) fn driver(step: &Step) -> &dyn Driver {
+    match &step.kind {
+        StepKind::Image(step) => step,
+        StepKind::Scale(step) => step,
+        StepKind::Node(step) => step,
+    }
+}
+
+impl ChangeRun {
+    /// Takes a step, or takes it back.
+    pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
+        let Some(step) = self.record.plan.units.get(at).cloned() else { return Ok(()) };
+        // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
+        if self.doubt.is_some_and(|post| post.unit != at || post.direction != direction) {
+            self.settle_doubt().await?;
+        }
+        driver(&step).act(self, Turn { at, step: &step, direction }).await
+    }
+
+    /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.
+    pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
+        let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
+        let Some(step) = self.record.plan.units.get(at).cloned() else { return Ok(false) };
+        let landed = driver(&step).fence(self, Turn { at, step: &step, direction }, index).await?;
+        self.doubt = None;
+        Ok(landed)
+    }
+
+    /// Marks the finished steps whose results were lost since: with them the change cannot end as done. The order that follows
+    /// passes them.
+    pub(super) async fn find_reversed(&mut self) -> Result<(), LeaseLost> {
+        let done = self.record.plan.active().filter(|(at, _)| self.state_of(*at) == UnitState::Done);
+        for (at, step) in done.map(|(at, step)| (at, step.clone())).collect::<Vec<_>>() {
+            driver(&step).recheck(self, Turn { at, step: &step, direction: Direction::Forward }).await?;
+        }
+        Ok(())
+    }
+}

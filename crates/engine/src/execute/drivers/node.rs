@@ -1,0 +1,215 @@
+//! The driver of a step on a node. In a drain its tasks have to leave it, and to run elsewhere.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Turn;
+use super::spec_edit::watch::{Watch, WatchEnd};
+use super::spec_edit::{Revision, SpecEditor};
+use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter, UpdateCredentials};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::{UnitVerdict, node_overtaken};
+use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::journal::Direction;
+use pinnace_core::plan::{EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, assess_node, removal_obstacle};
+use pinnace_core::problem::Problem;
+use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
+
+/// The most services without a running successor whose stored tasks are read at once.
+const EXPLAINED: usize = 8;
+/// The part of the stuck limit after which an operator is asked about the tasks that left a node.
+const EARLY: u32 = 4;
+
+/// The names of the services that have tasks on the node and are not in the plan.
+type Names = BTreeMap<ServiceId, String>;
+
+impl Revision for NodeRevision {
+    type Id = NodeId;
+    const NOUN: &str = "node";
+    const OVERTAKEN_HINT: &str = "find out who changed it, then plan again";
+
+    async fn read(docker: &Docker, id: &NodeId) -> Result<Self, DockerError> {
+        docker.node_for_update(id).await
+    }
+
+    async fn post(&self, docker: &Docker, turn: Turn<'_>, _: &UpdateCredentials) -> Result<(), DockerError> {
+        docker.post_node(self, turn.step.edits(), turn.direction).await
+    }
+
+    async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError> {
+        docker.post_node_as_read(self).await
+    }
+
+    fn index(&self) -> u64 {
+        self.index
+    }
+
+    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
+        self.edit_state(edits)
+    }
+
+    fn rest_before(&self, _: &[SpecEdit]) -> UntouchedHash {
+        self.node.rest.clone()
+    }
+
+    fn object(&self) -> EditedObject<'_> {
+        EditedObject::Node(&self.node)
+    }
+}
+
+impl SpecEditor for NodeStep {
+    type Revision = NodeRevision;
+    type Memory = Names;
+
+    fn id(&self) -> &NodeId {
+        &self.node
+    }
+
+    fn moved(&self, now: &NodeRevision, name: &str, is_before: bool) -> Option<String> {
+        let why = if is_before {
+            removal_obstacle(&now.node).filter(|_| self.removes())?.why
+        } else {
+            node_overtaken(&now.node)
+        };
+        Some(format!("node {name}: {why}"))
+    }
+
+    fn overtaken(&self, now: &NodeRevision, _: Direction) -> String {
+        node_overtaken(&now.node)
+    }
+
+    fn removal(&self) -> Option<Problem> {
+        self.removes().then(|| Problem::new("a removed node cannot be brought back", REJOIN))
+    }
+
+    async fn forbids(
+        &self,
+        _: &mut ChangeRun,
+        turn: Turn<'_>,
+        now: &NodeRevision,
+    ) -> Result<Option<Problem>, LeaseLost> {
+        let obstacle = removal_obstacle(&now.node).filter(|_| self.removes() && turn.direction == Direction::Forward);
+        Ok(obstacle.map(|problem| problem.causing("not removed")))
+    }
+
+    fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, _: Option<BTreeSet<String>>) -> Names {
+        if run.options.mode.asks {
+            // The node does what it should; an operator who waits to stop it is told early that only a successor fails.
+            watch.patience /= EARLY;
+        }
+        Names::new()
+    }
+
+    async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, names: &mut Names) -> Option<WatchEnd> {
+        let read = match Reading::take(&run.cluster.docker, self, watch.turn, names).await {
+            Ok(Some(read)) => read,
+            Ok(None) if self.removes() => {
+                watch.note(run, REJOIN.to_owned());
+                return Some(WatchEnd::Converged);
+            }
+            Ok(None) => return Some(WatchEnd::Superseded(NodeRevision::removed())),
+            Err(fault) => {
+                run.trouble(&fault.to_string());
+                return None;
+            }
+        };
+        run.trouble("");
+        let now = run.cluster.docker.clock().boottime();
+        let look = read.look(self, watch.turn, names);
+        let verdict = assess_node(&look);
+        watch.show(run, look.lines(), String::new(), &verdict);
+        watch.up.set(look.up().into_iter().map(str::to_owned).collect(), now);
+        match verdict {
+            UnitVerdict::Converged => {
+                watch.moves_on(run, String::new(), now);
+                if look.is_drain() {
+                    if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
+                        return None;
+                    }
+                    watch.note(run, look.describe_rest());
+                }
+                Some(WatchEnd::Converged)
+            }
+            UnitVerdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, now),
+            UnitVerdict::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
+            // The engine never undoes a change of a node.
+            UnitVerdict::Failed { why }
+            | UnitVerdict::RolledBackByEngine { why }
+            | UnitVerdict::PausedWithoutFault { why } => Some(WatchEnd::Failed(Problem::new(why, ""))),
+        }
+    }
+}
+
+/// One reading of a node with everything that its drain waits for.
+struct Reading {
+    revision: NodeRevision,
+    nodes: BTreeMap<NodeId, Node>,
+    services: BTreeMap<ServiceId, Service>,
+    on_it: Vec<Task>,
+    moved: Vec<Task>,
+}
+
+impl Reading {
+    /// Reads a node once; `None` if it no longer exists.
+    async fn take(
+        docker: &Docker,
+        step: &NodeStep,
+        turn: Turn<'_>,
+        names: &mut Names,
+    ) -> Result<Option<Self>, DockerError> {
+        let ids = Vec::from_iter(step.tasks.iter().map(|task| task.service_id.clone()).collect::<BTreeSet<_>>());
+        let services = async { if ids.is_empty() { Ok(Vec::new()) } else { docker.services(Some(&ids)).await } };
+        let (revision, nodes, on_it, services) = tokio::join!(
+            docker.node_for_update(&step.node),
+            docker.nodes(),
+            docker.tasks(TaskFilter::On(&step.node)),
+            services
+        );
+        let revision = match revision {
+            Err(fault) if fault.is_not_found() => return Ok(None),
+            read => read?,
+        };
+        let services = services?.into_iter().map(|service| (service.id.clone(), service)).collect();
+        let mut read = Self { revision, services, nodes: nodes_by_id(nodes?), on_it: on_it?, moved: Vec::new() };
+        learn_names(docker, names, &read.on_it, &ids).await?;
+        if read.look(step, turn, names).is_drain() && !read.services.is_empty() {
+            let ids: Vec<ServiceId> = read.services.keys().cloned().collect();
+            read.moved = docker.tasks(TaskFilter::RunningOf(&ids)).await?;
+            // A successor that may not start yet, or that failed, is in no list of running tasks.
+            let mut missing = read.look(step, turn, names).missing_services();
+            missing.truncate(EXPLAINED);
+            if !missing.is_empty() {
+                let stored = docker.tasks(TaskFilter::History(&missing)).await?;
+                read.moved.retain(|task| !missing.contains(&task.service));
+                read.moved.extend(stored);
+            }
+        }
+        Ok(Some(read))
+    }
+
+    fn look<'a>(&'a self, step: &'a NodeStep, turn: Turn<'_>, names: &'a Names) -> NodeObservation<'a> {
+        let Self { revision, nodes, services, on_it, moved } = self;
+        let (spot, direction) = (revision.fields(turn), turn.direction);
+        NodeObservation { node: &revision.node, step, direction, spot, nodes, on_it, names, services, moved }
+    }
+}
+
+/// Learns the names of the services of tasks that the plan did not foresee, such as the next one of a crash loop. Each is asked
+/// for once.
+async fn learn_names(
+    docker: &Docker,
+    names: &mut Names,
+    tasks: &[Task],
+    planned: &[ServiceId],
+) -> Result<(), DockerError> {
+    let left = tasks.iter().filter(|task| !task.state.is_over()).map(|task| &task.service);
+    let unknown: BTreeSet<&ServiceId> = left.filter(|id| !names.contains_key(*id) && !planned.contains(id)).collect();
+    let unknown: Vec<ServiceId> = unknown.into_iter().cloned().collect();
+    if !unknown.is_empty() {
+        let found = docker.services(Some(&unknown)).await?;
+        // What no longer exists is called by its id.
+        names.extend(unknown.iter().map(|id| (id.clone(), id.to_string())));
+        names.extend(found.into_iter().map(|service| (service.id, service.name)));
+    }
+    Ok(())
+}

@@ -1,0 +1,320 @@
+//! What the drivers of images and of replicas share: a service as the object of an edit, and the watch over its tasks.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::Turn;
+use super::spec_edit::watch::{Watch, WatchEnd, failure};
+use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
+use crate::cluster::Cluster;
+use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, TaskFilter, UpdateCredentials};
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::{
+    AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, TaskLine, UnitObservation, UnitProgress,
+    UnitVerdict, cause, meddled,
+};
+use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::image::ImageRef;
+use pinnace_core::journal::Direction;
+use pinnace_core::plan::{EditedObject, SpecEdit};
+use pinnace_core::problem::Problem;
+use pinnace_core::registry::{Fact, LookupError, ResolvedImage};
+use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, UntouchedHash, is_about_image, nodes_by_id};
+use pinnace_core::time::Time;
+
+/// The maximum delay of a change by one registry lookup.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The most times that a rollout is continued which the engine paused for no fault of the image.
+const CONTINUED: u32 = 3;
+
+impl Revision for ServiceRevision {
+    type Id = ServiceId;
+    const NOUN: &str = "service";
+    const OVERTAKEN_HINT: &str = "find out who deployed it, then plan again";
+
+    async fn read(docker: &Docker, id: &ServiceId) -> Result<Self, DockerError> {
+        docker.get_for_update(id).await
+    }
+
+    async fn post(&self, docker: &Docker, turn: Turn<'_>, auth: &UpdateCredentials) -> Result<(), DockerError> {
+        docker.post(self, turn.step.edits(), turn.direction, auth).await.map(drop)
+    }
+
+    async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError> {
+        docker.post_as_read(self).await.map(drop)
+    }
+
+    fn index(&self) -> u64 {
+        self.index()
+    }
+
+    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
+        self.edit_state(edits)
+    }
+
+    fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
+        self.rest_before(edits)
+    }
+
+    fn object(&self) -> EditedObject<'_> {
+        EditedObject::Service(&self.service)
+    }
+}
+
+/// Reads all stored tasks of a service.
+pub(super) async fn tasks(docker: &Docker, id: &ServiceId) -> Result<Vec<Task>, DockerError> {
+    docker.tasks(TaskFilter::History(std::slice::from_ref(id))).await
+}
+
+/// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
+pub(super) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
+    let mut tries = 0;
+    loop {
+        match tasks(docker, id).await {
+            Ok(tasks) => return Ok(Preparation { auth, known: tasks.into_iter().map(|task| task.id).collect() }),
+            Err(fault) if tries >= TRIES => {
+                return Err(Problem::new(
+                    format!("not started, because its tasks cannot be read: {fault}"),
+                    fault.hint(),
+                ));
+            }
+            Err(_) => tries += 1,
+        }
+        tokio::time::sleep(RETRY).await;
+    }
+}
+
+/// Describes the image of a service, if it is not the one that the plan saw.
+pub(super) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> Option<String> {
+    let image = now.service.image();
+    (image != planned).then(|| format!("service {name} runs {image} now, not {planned}"))
+}
+
+/// Asks the registry about an image, without delaying the change for long.
+pub(super) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<ResolvedImage> {
+    let late = || Fact::Failed {
+        why: LookupError::Unreachable(format!("no answer in {} s", PATIENCE.as_secs())),
+        at: cluster.docker.clock().now(),
+    };
+    tokio::time::timeout(PATIENCE, cluster.image(&image.text)).await.unwrap_or_else(|_| late())
+}
+
+/// One reading of a service with its tasks and the nodes.
+pub(super) struct Reading {
+    pub revision: ServiceRevision,
+    pub tasks: Vec<Task>,
+    nodes: BTreeMap<NodeId, Node>,
+    /// Its time, by the boot clock.
+    now: Duration,
+}
+
+impl Reading {
+    /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
+    pub async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
+        let docker = &run.cluster.docker;
+        let read = match tokio::join!(docker.get_for_update(id), tasks(docker, id), docker.nodes()) {
+            (Err(fault), ..) if fault.is_not_found() => {
+                return Err(Some(WatchEnd::Superseded(ServiceRevision::removed())));
+            }
+            (Err(fault), ..) | (.., Err(fault)) | (_, Err(fault), _) => {
+                run.trouble(&fault.to_string());
+                return Err(None);
+            }
+            (Ok(revision), Ok(tasks), Ok(nodes)) => {
+                Self { revision, tasks, nodes: nodes_by_id(nodes), now: docker.clock().boottime() }
+            }
+        };
+        run.trouble("");
+        read.note_others(run, watch);
+        Ok(read)
+    }
+
+    /// Returns when the engine began the service's last rollout.
+    pub fn rollout_start(&self) -> Option<Time> {
+        self.revision.service.update.as_ref().and_then(|update| update.started)
+    }
+
+    /// Reports edits by other clients to other parts of the service, once per step.
+    fn note_others(&self, run: &mut ChangeRun, watch: &Watch<'_>) {
+        let Turn { at, step, direction } = watch.turn;
+        if self.revision.fields(watch.turn) != EditedFieldsState::Target || self.revision.has_planned_rest(step) {
+            return;
+        }
+        let service = &self.revision.service;
+        let engine_goes_back = service.policy.on_failure == FailureAction::Rollback && direction == Direction::Forward;
+        let is_told = |step: &UnitProgress| step.notes.iter().any(|note| note.contains(MEDDLED));
+        if !run.progress.units.get(at).is_some_and(is_told) {
+            watch.note(run, meddled(service, engine_goes_back));
+        }
+    }
+}
+
+/// What a step wants of a service's tasks.
+#[derive(Clone, Copy)]
+pub(super) struct Aim<'a> {
+    pub image: &'a str,
+    pub scaling: Option<ReplicaChange<'a>>,
+    /// From [`ServiceMemory::since`].
+    pub since: Option<Time>,
+}
+
+/// What the watch over a service remembers.
+#[derive(Default)]
+pub(super) struct ServiceMemory {
+    /// The ids of the tasks from before the update.
+    pub known: BTreeSet<String>,
+    /// Set if this process posted the update.
+    posted: bool,
+    /// The first failure seen, and its node; kept because the engine stores only five tasks a slot.
+    first: Option<(String, AssignedNode)>,
+    /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task completing.
+    continued: u32,
+    /// The most tasks that counted as up because they had completed.
+    completed: usize,
+}
+
+impl ServiceMemory {
+    pub fn new(known: Option<BTreeSet<String>>) -> Self {
+        Self { posted: known.is_some(), known: known.unwrap_or_default(), ..Self::default() }
+    }
+
+    /// Returns from when tasks belong to an update that another process posted at about this time: the engine records its start
+    /// shortly before or after it creates the first task.
+    pub fn since(&self, posted: Option<Time>) -> Option<Time> {
+        posted.filter(|_| !self.posted).map(|at| Time(at.0 - 2000))
+    }
+
+    /// Remembers the tasks that are up and the first failure, and returns the reading in the form that is judged.
+    pub fn take_in<'a>(&'a mut self, watch: &mut Watch<'_>, seen: &'a Reading, aim: Aim<'a>) -> UnitObservation<'a> {
+        let look = UnitObservation {
+            service: &seen.revision.service,
+            tasks: &seen.tasks,
+            nodes: &seen.nodes,
+            spot: seen.revision.fields(watch.turn),
+            direction: watch.turn.direction,
+            target: aim.image,
+            scaling: aim.scaling,
+            known: &self.known,
+            since: aim.since,
+            waited: seen.now.saturating_sub(watch.began),
+            steady: Duration::ZERO,
+        };
+        watch.up.set(look.up().into_iter().map(str::to_owned).collect(), seen.now);
+        let look = UnitObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
+        watch.policy_wait = look.policy_wait();
+        // The engine pauses once for each batch of a one-shot.
+        let has_completed = |task: &&Task| task.state == TaskState::Complete && watch.up.value.contains(&task.id);
+        let completed = seen.tasks.iter().filter(has_completed).count();
+        if completed > self.completed {
+            (self.completed, self.continued) = (completed, 0);
+        }
+        if self.first.is_none() {
+            self.first = look.failure().map(|task| {
+                let platform = look.node(task).map(|node| node.platform.clone());
+                (look.describe(task), AssignedNode { name: look.host(task), platform })
+            });
+        }
+        look
+    }
+
+    /// Acts on the verdict about a reading; returns the result if the watch ends.
+    pub async fn follow(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        seen: &Reading,
+        verdict: UnitVerdict,
+    ) -> Option<WatchEnd> {
+        match verdict {
+            UnitVerdict::Converged => {
+                watch.moves_on(run, String::new(), seen.now);
+                let has_settled = watch.has_settled::<ServiceRevision>(run, &seen.revision.service.id, seen.now).await;
+                has_settled.then_some(WatchEnd::Converged)
+            }
+            UnitVerdict::Failed { why } => {
+                let mut problem = failure(self.with_first(why));
+                if watch.has_arrived() {
+                    problem.why.push_str("; it was running before");
+                }
+                Some(WatchEnd::Failed(problem))
+            }
+            UnitVerdict::PausedWithoutFault { why } => self.continue_rollout(run, watch, seen, why).await,
+            UnitVerdict::RolledBackByEngine { why } => Some(WatchEnd::RolledBackByEngine(self.with_first(why))),
+            UnitVerdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
+            UnitVerdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, seen.now),
+        }
+    }
+
+    /// Continues a rollout that the engine paused for no fault of the image, as `docker service update` without options does;
+    /// returns the result if that has not helped several times.
+    async fn continue_rollout(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &Watch<'_>,
+        seen: &Reading,
+        why: String,
+    ) -> Option<WatchEnd> {
+        if self.continued == CONTINUED {
+            return Some(WatchEnd::Failed(failure(format!(
+                "the engine paused the rollout {} times; {why}",
+                CONTINUED + 1
+            ))));
+        }
+        // Like a fencing write, this one needs no announcement: it changes nothing, whenever it is carried out. A lost lease is
+        // found by the next step.
+        if run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok() {
+            self.continued += 1;
+            watch.note(run, format!("{why}; the engine paused the rollout, and pinnace continued it"));
+        }
+        None
+    }
+
+    /// Adds the first failure seen, as the engine may have forgotten it since.
+    fn with_first(&self, why: String) -> String {
+        match &self.first {
+            Some((first, _)) if !why.contains(first.as_str()) => format!("{first}; {why}"),
+            _ => why,
+        }
+    }
+
+    /// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
+    pub async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
+        let (Some((_, host)), Ok(image), true) = (&self.first, ImageRef::parse(image), is_about_image(&problem.why))
+        else {
+            return problem;
+        };
+        let ours = look_up(cluster, &image).await;
+        let bare = match &ours {
+            Fact::Known { .. } => {
+                tokio::time::timeout(PATIENCE, cluster.without_credentials(&image)).await.unwrap_or_default()
+            }
+            _ => Fact::Unknown,
+        };
+        cause(&image, &ImageLookups { ours, bare }, host).map(|cause| cause.causing(&problem.why)).unwrap_or(problem)
+    }
+}
+
+/// Reports the tasks of a service: those that should run first, then the newest. `is_target` says which the step leads to.
+pub(super) fn show(
+    run: &mut ChangeRun,
+    watch: &Watch<'_>,
+    look: &UnitObservation<'_>,
+    verdict: &UnitVerdict,
+    is_target: impl Fn(&Task) -> bool,
+) {
+    let mut tasks: Vec<&Task> = look.tasks.iter().collect();
+    tasks.sort_by_key(|task| (task.desired != TaskState::Running, Reverse(task.created)));
+    let line = |task: &Task| TaskLine {
+        id: task.id.clone(),
+        service: String::new(),
+        slot: task.slot,
+        node: look.node(task).map(|node| node.hostname.clone()).unwrap_or_default(),
+        state: task.state.to_string(),
+        error: task.error.to_string(),
+        since: task.since,
+        fresh: is_target(task),
+    };
+    let update = look.service.update.as_ref().map(|update| format!("{}: {}", update.state, update.message));
+    watch.show(run, tasks.into_iter().map(line), update.unwrap_or_default(), verdict);
+}

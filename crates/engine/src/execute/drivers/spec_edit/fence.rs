@@ -1,0 +1,91 @@
+//! The settling of a POST whose result is not known, ours or that of a previous owner.
+//!
+//! The fence posts the spec exactly as it was read, at the index that was read, until the index has moved past that of the POST,
+//! which can then never be carried out. This restarts no task, except during a rollout: a paused one would resume, so it is left
+//! as it is, and a running one is waited for. A job would run again, so it is left as it is too.
+
+use std::time::Duration;
+
+use super::{RETRY, Revision, SpecEditor, read};
+use crate::docker::{Docker, TaskFilter};
+use crate::execute::drivers::Turn;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::EditedFieldsState;
+use pinnace_core::check::planned_update::one_shot;
+use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::plan::EditedObject;
+use pinnace_core::swarm::UpdateState;
+
+/// The maximum number of fencing writes.
+const TRIES: u32 = 100;
+
+/// Fences the POST that was announced for version `index`, and returns whether it was carried out.
+pub(super) async fn fence<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    turn: Turn<'_>,
+    index: u64,
+) -> Result<bool, LeaseLost> {
+    let mut tries = 0;
+    while let Some(revision) = read(kind, run, &mut tries).await? {
+        if revision.index() > index {
+            let Some(state) = state_without_it(&revision, turn) else { return Ok(true) };
+            run.mark(turn.at, state, None).await?;
+            return Ok(false);
+        }
+        if let Some(why) = not_to_be_fenced(&run.cluster.docker, revision.object()).await {
+            return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", turn.step.name)));
+        }
+        if tries > TRIES {
+            return Err(LeaseLost::Stuck("no write was answered: an earlier update may still take effect".into()));
+        }
+        tries += 1;
+        let moves = rollout(revision.object()) == Some(&UpdateState::Updating);
+        if !moves || tries > TRIES / 2 {
+            run.keeper.fresh().await?;
+            let _ = revision.post_as_read(&run.cluster.docker).await;
+        }
+        tokio::time::sleep(if tries > 1 || moves { RETRY } else { Duration::ZERO }).await;
+    }
+    // A removal that was carried out left no node to read.
+    Ok(kind.removal().is_some() && turn.direction == Direction::Forward)
+}
+
+/// Returns the state of a step whose POST is not in the spec; `None` if it is.
+///
+/// Either the POST was never carried out and cannot be any more, so the step is as before. Or it was carried out, the update
+/// failed, and the engine rolled back: the update status shows this, as any other post would have cleared it.
+fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<UnitState> {
+    let engine_went_back = matches!(
+        rollout(revision.object()),
+        Some(UpdateState::RollbackStarted | UpdateState::RollbackPaused | UpdateState::RollbackCompleted)
+    );
+    match revision.fields(turn) {
+        EditedFieldsState::Target => None,
+        EditedFieldsState::Diverged => Some(UnitState::Superseded),
+        EditedFieldsState::Origin if turn.direction == Direction::Forward && !engine_went_back => {
+            Some(UnitState::Untouched)
+        }
+        EditedFieldsState::Origin => Some(UnitState::Failed),
+    }
+}
+
+fn rollout(object: EditedObject<'_>) -> Option<&UpdateState> {
+    let EditedObject::Service(service) = object else { return None };
+    service.update.as_ref().map(|update| &update.state)
+}
+
+/// Returns the reason why an object must not be fenced; `None` if it may be, as a node always may.
+async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&'static str> {
+    let EditedObject::Service(service) = object else { return None };
+    if service.mode.is_job() {
+        return Some("is a job: an update would run it again");
+    }
+    if !service.is_rollout_paused() {
+        return None;
+    }
+    let tasks = docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await;
+    let is_over = tasks.is_ok_and(|tasks| one_shot::is_paused_by_its_end(service, &tasks));
+    (!is_over).then_some("has a paused rollout, and an update would resume it: finish the change instead")
+}

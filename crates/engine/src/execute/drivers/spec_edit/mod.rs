@@ -1,0 +1,375 @@
+//! The driver of every step that edits the spec of a service or a node: check the object, announce the POST, post at the checked
+//! index, read again, and repeat until the result is known; then watch it take effect.
+
+mod fence;
+pub(super) mod watch;
+
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, FutureExt as _};
+
+use self::watch::{Watch, WatchEnd, converge};
+use super::{Driver, Turn};
+use crate::docker::{Docker, DockerError, SpecEditState, UpdateCredentials};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, UnitStep, has_target};
+use pinnace_core::journal::{Direction, UnitState, UpdateIntent};
+use pinnace_core::plan::{EditedObject, SpecEdit, Step};
+use pinnace_core::problem::Problem;
+use pinnace_core::swarm::UntouchedHash;
+
+/// The interval between two reads of an object whose update has an unknown result.
+pub(super) const RETRY: Duration = Duration::from_millis(300);
+/// The maximum number of attempts of an update that the engine neither accepts nor finally refuses.
+pub(super) const TRIES: u32 = 60;
+/// The time after which a hanging update is reported: the engine answers reads within a second even then.
+const SLOW: Duration = Duration::from_secs(5);
+
+/// A service or a node at one version, read for an update.
+pub(super) trait Revision: Sized + Send + Sync {
+    type Id: Sync;
+    /// The word for such an object.
+    const NOUN: &str;
+    /// The advice after another client changed it.
+    const OVERTAKEN_HINT: &str;
+
+    fn read(docker: &Docker, id: &Self::Id) -> impl Future<Output = Result<Self, DockerError>> + Send;
+
+    /// Posts the spec that was read, with the step's edits, at the version that was read.
+    fn post(
+        &self,
+        docker: &Docker,
+        turn: Turn<'_>,
+        auth: &UpdateCredentials,
+    ) -> impl Future<Output = Result<(), DockerError>> + Send;
+
+    /// Posts the unchanged spec at the version that was read, which only moves the version.
+    fn post_as_read(&self, docker: &Docker) -> impl Future<Output = Result<(), DockerError>> + Send;
+
+    fn index(&self) -> u64;
+
+    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState;
+
+    /// Returns the hash of the rest of the spec as it was before these edits.
+    fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash;
+
+    fn object(&self) -> EditedObject<'_>;
+
+    /// Returns the state of the edited fields, relative to the direction of a step.
+    fn fields(&self, turn: Turn<'_>) -> EditedFieldsState {
+        match (self.edit_state(turn.step.edits()), turn.direction) {
+            (SpecEditState::Diverged, _) => EditedFieldsState::Diverged,
+            (SpecEditState::After, Direction::Forward) | (SpecEditState::Before, Direction::Back) => {
+                EditedFieldsState::Target
+            }
+            _ => EditedFieldsState::Origin,
+        }
+    }
+
+    /// Returns whether the fields that a step does not edit are as its plan saw them.
+    fn has_planned_rest(&self, step: &Step) -> bool {
+        step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
+    }
+
+    /// Returns what another client did, with the advice for it.
+    fn overtaken(why: String) -> Problem {
+        Problem::new(why, Self::OVERTAKEN_HINT)
+    }
+
+    fn removed() -> Problem {
+        Self::overtaken(format!("another client removed the {}", Self::NOUN))
+    }
+}
+
+/// What a kind of step adds to the protocol.
+pub(super) trait SpecEditor: Sync {
+    type Revision: Revision;
+    /// What its watch remembers between two readings.
+    type Memory: Send + Sync;
+
+    fn id(&self) -> &<Self::Revision as Revision>::Id;
+
+    /// Describes why the plan is stale, if the kind knows more than that the spec was edited. `is_before` is set if the edited
+    /// fields have the values that the plan saw.
+    fn moved(&self, now: &Self::Revision, name: &str, is_before: bool) -> Option<String>;
+
+    /// Describes the value that another client gave to the edited fields.
+    fn overtaken(&self, now: &Self::Revision, direction: Direction) -> String;
+
+    /// Returns why there is no way back, if the step removes its object.
+    fn removal(&self) -> Option<Problem> {
+        None
+    }
+
+    /// Returns why the step must not begin; asked once, before the object is read.
+    fn verify(
+        &self,
+        _: &mut ChangeRun,
+        _: Turn<'_>,
+    ) -> impl Future<Output = Result<Option<Problem>, LeaseLost>> + Send {
+        ready(Ok(None))
+    }
+
+    /// Returns why the edits must not be posted now; asked before each POST.
+    fn forbids(
+        &self,
+        _: &mut ChangeRun,
+        _: Turn<'_>,
+        _: &Self::Revision,
+    ) -> impl Future<Output = Result<Option<Problem>, LeaseLost>> + Send {
+        ready(Ok(None))
+    }
+
+    /// Prepares the first POST.
+    fn prepare(
+        &self,
+        _: &ChangeRun,
+        _: Turn<'_>,
+        _: &Self::Revision,
+    ) -> impl Future<Output = Result<Preparation, Problem>> + Send {
+        ready(Ok(Preparation { auth: UpdateCredentials::Stored, known: BTreeSet::new() }))
+    }
+
+    /// Starts the watch. `known` holds the tasks from before the update, if this process posted it.
+    fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> Self::Memory;
+
+    /// Reads and judges the object once; returns the result if the watch ends.
+    fn observe(
+        &self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        memory: &mut Self::Memory,
+    ) -> impl Future<Output = Option<WatchEnd>> + Send;
+
+    /// Adds to a failure what can be found out about its cause.
+    fn explain(
+        &self,
+        _: &ChangeRun,
+        _: Turn<'_>,
+        _: &Self::Memory,
+        problem: Problem,
+    ) -> impl Future<Output = Problem> + Send {
+        ready(problem)
+    }
+}
+
+/// The preparation of a step's POST, done once.
+pub(super) struct Preparation {
+    /// The credentials for the POST, the same for each attempt.
+    pub auth: UpdateCredentials,
+    /// The ids of the service's tasks before the update.
+    pub known: BTreeSet<String>,
+}
+
+/// The state of an object after the attempts to post a step's edits.
+enum UpdateResult {
+    /// The spec has the wanted values; with the tasks from before the update, if we posted it.
+    Applied(Option<BTreeSet<String>>),
+    /// Another client changed or removed the object.
+    Superseded(Problem),
+    /// The update cannot start, or the engine refuses it finally; nothing was changed.
+    Refused(Problem),
+    /// Nothing was posted: the change stops and asks first.
+    Stopped,
+}
+
+impl<K: SpecEditor> Driver for K {
+    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        act(self, run, turn).boxed()
+    }
+
+    fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
+        moved(self, docker, step).boxed()
+    }
+
+    fn recheck<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        recheck(self, run, turn).boxed()
+    }
+
+    fn fence<'a>(
+        &'a self,
+        run: &'a mut ChangeRun,
+        turn: Turn<'a>,
+        index: u64,
+    ) -> BoxFuture<'a, Result<bool, LeaseLost>> {
+        fence::fence(self, run, turn, index).boxed()
+    }
+}
+
+async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<Option<String>, DockerError> {
+    let (noun, name) = (K::Revision::NOUN, &step.name);
+    let now = match K::Revision::read(docker, kind.id()).await {
+        Err(fault) if fault.is_not_found() => return Ok(Some(format!("{noun} {name} no longer exists"))),
+        read => read?,
+    };
+    let edited = || format!("another client edited {noun} {name}");
+    let is_before = now.edit_state(step.edits()) == SpecEditState::Before;
+    if is_before && !now.has_planned_rest(step) {
+        return Ok(Some(edited()));
+    }
+    Ok(SpecEditor::moved(kind, &now, name, is_before).or_else(|| (!is_before).then(edited)))
+}
+
+async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
+    let Turn { at, direction, .. } = turn;
+    let mut posted = if let Some(problem) = kind.verify(run, turn).await? {
+        UpdateResult::Refused(problem)
+    } else {
+        run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Check, direction });
+        bring(kind, run, turn).await?
+    };
+    if matches!(posted, UpdateResult::Refused(_)) && run.settle_doubt().await? {
+        // An earlier POST, by us or a previous owner, was accepted after all.
+        posted = UpdateResult::Applied(None);
+    }
+    if !matches!(posted, UpdateResult::Stopped) {
+        run.doubt = None;
+    }
+    let (problem, state) = match posted {
+        UpdateResult::Stopped => return Ok(()),
+        UpdateResult::Applied(known) => return converge(kind, run, turn, known).await,
+        UpdateResult::Superseded(problem) => (problem, UnitState::Superseded),
+        UpdateResult::Refused(problem) if direction == Direction::Forward => (problem, UnitState::RolledBack),
+        UpdateResult::Refused(problem) => (problem, UnitState::Failed),
+    };
+    run.fail(at, problem);
+    run.mark(at, state, None).await
+}
+
+/// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
+async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
+    let Turn { at, step, direction } = turn;
+    let is_forward = direction == Direction::Forward;
+    let state = if is_forward { UnitState::Updating } else { UnitState::RollingBack };
+    let superseded = |why| Ok(UpdateResult::Superseded(K::Revision::overtaken(why)));
+    let (mut tries, mut ready) = (0, None::<Preparation>);
+    loop {
+        let revision = match (read(kind, run, &mut tries).await?, kind.removal()) {
+            (Some(revision), _) => revision,
+            (None, None) => return Ok(UpdateResult::Superseded(K::Revision::removed())),
+            (None, Some(problem)) if !is_forward => return Ok(UpdateResult::Refused(problem)),
+            (None, Some(_)) => break,
+        };
+        match revision.fields(turn) {
+            EditedFieldsState::Target => break,
+            EditedFieldsState::Diverged => return superseded(kind.overtaken(&revision, direction)),
+            EditedFieldsState::Origin => {}
+        }
+        // Once our update is in the spec, edits by others to other parts are accepted, and kept on rollback too.
+        if is_forward && !revision.has_planned_rest(step) {
+            return superseded("another client edited other parts of it since the plan was made".to_owned());
+        }
+        let is_first = ready.is_none();
+        if is_forward && is_first && run.stops_for_others(at, step).await? {
+            return Ok(UpdateResult::Stopped);
+        }
+        if tries >= TRIES {
+            // The POST may still be carried out: the slot keeps naming it, and a later owner fences it first.
+            return Err(LeaseLost::Stuck("the engine neither accepts nor refuses the update".into()));
+        }
+        if let Some(problem) = kind.forbids(run, turn, &revision).await? {
+            return Ok(UpdateResult::Refused(problem));
+        }
+        let prepared = match ready.take() {
+            Some(prepared) => tokio::time::sleep(RETRY).map(|()| prepared).await,
+            None => match kind.prepare(run, turn, &revision).await {
+                Ok(prepared) => prepared,
+                Err(problem) => return Ok(UpdateResult::Refused(problem)),
+            },
+        };
+        let intent = UpdateIntent { unit: at, index: revision.index(), direction };
+        run.mark(at, state, Some(intent)).await?;
+        if is_first {
+            run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Update, direction });
+        }
+        tries += 1;
+        if let Err(fault) = post(run, turn, &revision, &prepared.auth).await? {
+            if fault.is_final() {
+                let hint = "read the message: the engine refused the update; nothing was changed";
+                return Ok(UpdateResult::Refused(Problem::new(fault.to_string(), hint)));
+            }
+            // The POST may still be carried out: the step does not end until the result is known.
+            run.doubt = Some(intent);
+        }
+        ready = Some(prepared);
+    }
+    if run.state_of(at) != state {
+        run.mark(at, state, None).await?;
+    }
+    Ok(UpdateResult::Applied(ready.map(|ready| ready.known)))
+}
+
+/// Posts an update, after checking that the lease is fresh: no other step may come between the two.
+async fn post(
+    run: &mut ChangeRun,
+    turn: Turn<'_>,
+    revision: &impl Revision,
+    auth: &UpdateCredentials,
+) -> Result<Result<(), DockerError>, LeaseLost> {
+    run.keeper.fresh().await?;
+    let docker = run.cluster.docker.clone();
+    let posting = revision.post(&docker, turn, auth);
+    tokio::pin!(posting);
+    if let Ok(posted) = tokio::time::timeout(SLOW, &mut posting).await {
+        return Ok(posted);
+    }
+    run.trouble("the manager has not answered the update yet; waiting for it");
+    let posted = tokio::select! {
+        posted = &mut posting => posted,
+        why = run.why_writes_hang() => {
+            run.trouble(&why);
+            posting.await
+        }
+    };
+    run.trouble("");
+    Ok(posted)
+}
+
+/// Reads a step's object, with retries; `None` if it no longer exists.
+pub(super) async fn read<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    tries: &mut u32,
+) -> Result<Option<K::Revision>, LeaseLost> {
+    loop {
+        match K::Revision::read(&run.cluster.docker, kind.id()).await {
+            Ok(revision) => {
+                run.trouble("");
+                return Ok(Some(revision));
+            }
+            Err(fault) if fault.is_not_found() => return Ok(None),
+            Err(fault) => {
+                *tries += 1;
+                if let Some(lost) = run.keeper.lost() {
+                    return Err(lost);
+                }
+                if *tries > 4 * TRIES {
+                    return Err(LeaseLost::Stuck(fault.to_string()));
+                }
+                run.trouble(&fault.to_string());
+                tokio::time::sleep(RETRY * 3).await;
+            }
+        }
+    }
+}
+
+async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
+    if kind.removal().is_some() {
+        return Ok(());
+    }
+    let (state, problem) = match read(kind, run, &mut 0).await? {
+        None => (UnitState::Superseded, K::Revision::removed()),
+        Some(now) if has_target(&run.record.plan, &run.progress, turn.at, now.object()) => return Ok(()),
+        Some(now) if now.object().engine_went_back() => (
+            UnitState::RolledBack,
+            Problem::new("the engine rolled it back", "look at the errors of its tasks, then plan again"),
+        ),
+        Some(now) => (UnitState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
+    };
+    run.fail(turn.at, Problem { why: format!("after its update, {}", problem.why), ..problem });
+    // The slot keeps naming the POST in doubt.
+    run.mark(turn.at, state, run.doubt).await
+}

@@ -1,0 +1,253 @@
+//! The watch over a step whose edits are in the spec, until its tasks have converged and settled, it has failed, or an order
+//! interrupts it. All times are by the boot clock.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Revision, SpecEditor};
+use crate::execute::drivers::Turn;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::change::{
+    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, TaskLine, UnitStep, UnitVerdict, after, stuck,
+};
+use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::problem::Problem;
+
+/// The interval between two readings.
+const LOOK: Duration = Duration::from_millis(250);
+/// The maximum number of tasks in one event.
+const SHOWN: usize = 12;
+/// The factor on the stuck limit for a wait that may end automatically.
+const BY_ITSELF: u32 = 5;
+
+/// The result of a watch.
+pub enum WatchEnd {
+    Converged,
+    Failed(Problem),
+    /// The engine rolled back automatically; with the reason.
+    RolledBackByEngine(String),
+    Superseded(Problem),
+    /// An order that applies to this step arrived.
+    Interrupted,
+}
+
+/// The watch over one step.
+pub struct Watch<'a> {
+    pub turn: Turn<'a>,
+    pub began: Duration,
+    /// The time that tasks have to stay up.
+    pub settle: Duration,
+    /// The time after which the operator is asked about a wait that will not end by itself.
+    pub patience: Duration,
+    /// The part of the present wait that the service's update policy asks for.
+    pub policy_wait: Duration,
+    /// The ids of the tasks that are up.
+    pub up: Since<Vec<String>>,
+    /// The same when the step converged; `None` until then.
+    arrived: Option<Since<Vec<String>>>,
+    /// The reason for the present wait; empty if the step waits for nothing.
+    waits: Since<String>,
+    /// Set when the wait has been put as a question.
+    asked: bool,
+}
+
+/// A value, and the time since when it is the same.
+pub struct Since<T> {
+    pub value: T,
+    pub since: Duration,
+}
+
+impl<T: PartialEq> Since<T> {
+    /// Sets the value; returns whether it is another one.
+    pub fn set(&mut self, value: T, now: Duration) -> bool {
+        let is_other = self.value != value;
+        if is_other {
+            *self = Self { value, since: now };
+        }
+        is_other
+    }
+}
+
+/// Watches a step, and records the result. An automatic rollback by the engine counts as a failure; the tasks of the old image are
+/// then watched like those of any other rollback.
+pub(super) async fn converge<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    mut turn: Turn<'_>,
+    mut known: Option<BTreeSet<String>>,
+) -> Result<(), LeaseLost> {
+    loop {
+        let mut watch = Watch::begin(run, turn);
+        let mut memory = kind.begin_watch(run, &mut watch, known.take());
+        let end = loop {
+            if let Some(end) = watch.interrupted(run) {
+                break end;
+            }
+            if let Some(end) = kind.observe(run, &mut watch, &mut memory).await {
+                break end;
+            }
+            pause(run).await?;
+        };
+        if matches!(run.progress.asking, Some(Question::Stuck { .. })) {
+            run.emit(ChangeEventKind::Withdrawn);
+        }
+        let is_forward = turn.direction == Direction::Forward;
+        let (state, problem) = match end {
+            WatchEnd::Interrupted => return Ok(()),
+            WatchEnd::Converged => (if is_forward { UnitState::Done } else { UnitState::RolledBack }, None),
+            WatchEnd::Failed(problem) => (UnitState::Failed, Some(problem)),
+            WatchEnd::Superseded(problem) => (UnitState::Superseded, Some(problem)),
+            WatchEnd::RolledBackByEngine(why) => {
+                (if is_forward { UnitState::RollingBack } else { UnitState::Failed }, Some(failure(why)))
+            }
+        };
+        if let Some(problem) = problem {
+            let problem = kind.explain(run, turn, &memory, problem).await;
+            run.fail(turn.at, problem);
+        }
+        run.mark(turn.at, state, None).await?;
+        if state != UnitState::RollingBack {
+            return Ok(());
+        }
+        turn.direction = Direction::Back;
+    }
+}
+
+/// Returns a failure of tasks with the hint for its cause.
+pub fn failure(why: String) -> Problem {
+    Problem { hint: after(&why).to_owned(), why }
+}
+
+async fn pause(run: &mut ChangeRun) -> Result<(), LeaseLost> {
+    tokio::time::sleep(LOOK).await;
+    // A step is watched to its end even if the slot cannot be written any more.
+    let told = match run.report_slow_slot().await {
+        Ok(()) => run.write_question().await,
+        told => told,
+    };
+    match told {
+        Err(LeaseLost::Stuck(_)) => Ok(()),
+        told => told,
+    }
+}
+
+impl<'a> Watch<'a> {
+    fn begin(run: &mut ChangeRun, turn: Turn<'a>) -> Self {
+        run.emit(ChangeEventKind::Phase { unit: turn.at, phase: UnitStep::Converge, direction: turn.direction });
+        let now = run.cluster.docker.clock().boottime();
+        Self {
+            turn,
+            began: now,
+            settle: run.options.settle,
+            patience: run.options.stuck,
+            policy_wait: Duration::ZERO,
+            up: Since { value: Vec::new(), since: now },
+            arrived: None,
+            waits: Since { value: String::new(), since: now },
+            asked: false,
+        }
+    }
+
+    /// Returns whether the step had converged at the last reading.
+    pub fn has_arrived(&self) -> bool {
+        self.arrived.is_some()
+    }
+
+    /// Adds a note to the step.
+    pub fn note(&self, run: &mut ChangeRun, text: String) {
+        run.emit(ChangeEventKind::Noted { unit: self.turn.at, text });
+    }
+
+    /// Reports the observed state of the step, if it has changed. The most important tasks come first.
+    pub fn show(
+        &self,
+        run: &mut ChangeRun,
+        tasks: impl IntoIterator<Item = TaskLine>,
+        update: String,
+        verdict: &UnitVerdict,
+    ) {
+        let tasks: Vec<TaskLine> = tasks.into_iter().take(SHOWN).collect();
+        let waits = if let UnitVerdict::Pending { waits, .. } = verdict { waits.clone() } else { String::new() };
+        let known = run.progress.units.get(self.turn.at);
+        if !known.is_some_and(|known| known.tasks == tasks && known.update == update && known.waits == waits) {
+            run.emit(ChangeEventKind::Tasks { unit: self.turn.at, tasks, update, waits });
+        }
+    }
+
+    /// Returns whether the step has settled: the same tasks ran for the settle time, and the spec, read once more, still has the
+    /// wanted values.
+    pub async fn has_settled<R: Revision>(&mut self, run: &mut ChangeRun, id: &R::Id, now: Duration) -> bool {
+        let since = match &self.arrived {
+            Some(arrived) if arrived.value == self.up.value => arrived.since,
+            _ => {
+                if !self.settle.is_zero() {
+                    self.enter(run, UnitStep::Settle);
+                }
+                self.arrived = Some(Since { value: self.up.value.clone(), since: now });
+                now
+            }
+        };
+        now.saturating_sub(since) >= self.settle
+            && R::read(&run.cluster.docker, id)
+                .await
+                .is_ok_and(|now| now.fields(self.turn) == EditedFieldsState::Target)
+    }
+
+    /// Records a new reason to wait (empty: none), and withdraws the question about the old one.
+    pub fn moves_on(&mut self, run: &mut ChangeRun, waits: String, now: Duration) {
+        if self.waits.set(waits, now) && std::mem::take(&mut self.asked) {
+            run.emit(ChangeEventKind::Withdrawn);
+        }
+    }
+
+    /// Records that the step has not converged, also after it had, and asks about one that makes no progress; returns the result if
+    /// it is given up. The question is withdrawn when the step moves on; nothing is rolled back because of it.
+    pub fn waits_for(&mut self, run: &mut ChangeRun, waits: String, is_stuck: bool, now: Duration) -> Option<WatchEnd> {
+        if self.arrived.take().is_some() {
+            self.enter(run, UnitStep::Converge);
+        }
+        self.moves_on(run, waits, now);
+        let limit =
+            if is_stuck { self.patience } else { (run.options.stuck * BY_ITSELF).saturating_add(self.policy_wait) };
+        if self.asked || now.saturating_sub(self.waits.since) < limit {
+            return None;
+        }
+        self.asked = true;
+        run.emit(ChangeEventKind::Asked { question: Question::Stuck { unit: self.turn.at } });
+        if run.options.mode.asks {
+            return None;
+        }
+        // Nobody can be asked. An update is left in its present state; a rollback gives way to the other steps.
+        if self.turn.direction == Direction::Forward {
+            run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
+        }
+        Some(self.given_up())
+    }
+
+    fn enter(&self, run: &mut ChangeRun, phase: UnitStep) {
+        run.emit(ChangeEventKind::Phase { unit: self.turn.at, phase, direction: self.turn.direction });
+    }
+
+    /// Returns the result if an order or a closed console ends the watch.
+    fn interrupted(&self, run: &mut ChangeRun) -> Option<WatchEnd> {
+        run.take_orders();
+        match run.progress.order {
+            Some(OperatorCommand::KeepAsIs) if self.asked => Some(self.given_up()),
+            Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs) => Some(WatchEnd::Interrupted),
+            _ if run.progress.going_back && self.turn.direction == Direction::Forward => Some(WatchEnd::Interrupted),
+            // The console is gone and cannot answer: the next owner continues the watch.
+            _ if self.asked && run.options.mode.asks && run.orders.is_closed() => {
+                run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
+                Some(WatchEnd::Interrupted)
+            }
+            _ if self.asked && run.progress.passed.contains(&self.turn.at) => Some(self.given_up()),
+            _ => None,
+        }
+    }
+
+    /// Returns the failure of a stuck step that is no longer waited for.
+    fn given_up(&self) -> WatchEnd {
+        WatchEnd::Failed(Problem::new(format!("stuck: {}", self.waits.value), stuck(&self.waits.value)))
+    }
+}
