@@ -7,8 +7,8 @@ use pinnace::console::player::Player;
 use pinnace::console::screen_recording::ScreenRecording;
 use pinnace_core::finding::Code;
 use pinnace_core::image::ImageRef;
+use pinnace_core::journal::StoredConfig;
 use pinnace_core::journal::local_log::{LocalEvent, fold};
-use pinnace_core::journal::{StoredConfig, record_size};
 use pinnace_core::pins;
 use pinnace_core::plan::{ChangeRecord, SavedPlan};
 use pinnace_core::registry::{Package, VersionManifest, VersionManifestOrigin};
@@ -128,7 +128,7 @@ fn journal(data: &[u8]) {
         let body = stored.data.to_string();
         let _ = StoredConfig::read("id", 7, None, &stored.name, &stored.labels, body.as_bytes());
         if let Ok(record) = serde_json::from_str::<ChangeRecord>(&body) {
-            assert!(record_size(&record) > 0);
+            assert!(record.size() > 0);
             let written = serde_json::to_string(&record).unwrap();
             assert_eq!(serde_json::from_str::<ChangeRecord>(&written).unwrap(), record);
         }

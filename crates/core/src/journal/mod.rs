@@ -32,14 +32,13 @@ pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{ChangeRecord, FIRST_FORMAT, NEWEST_FORMAT};
 use crate::swarm::hex;
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = NEWEST_FORMAT;
+pub const VERSION: u32 = 2;
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
-pub(crate) const FIRST_VERSION: u32 = FIRST_FORMAT;
+pub(crate) const FIRST_VERSION: u32 = 1;
 /// The common prefix of the names of all journal configs.
 pub const PREFIX: &str = "pinnace.";
 /// The prefix of a record's config name.
@@ -61,11 +60,6 @@ pub const RECORD_LIMIT: usize = 1_023_999;
 /// Returns the beginning of a change's id, by which people and commands name it.
 pub fn short_id(change: &str) -> String {
     crate::sanitize::clean(change).chars().take(8).collect()
-}
-
-/// Returns the size of a record's JSON as the journal stores it, in bytes.
-pub fn record_size(record: &ChangeRecord) -> usize {
-    serde_json::to_vec(record).map_or(usize::MAX, |data| data.len())
 }
 
 /// The state of a unit; a slot stores one letter per unit.

@@ -22,7 +22,6 @@ pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
-pub(crate) use model::{FIRST_FORMAT, NEWEST_FORMAT};
 pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption, needs_stop_first};
 pub use overrides::GUESSES;
 pub use planner::{PlanDraft, plan, plural};

@@ -12,13 +12,9 @@ use super::steps::{Inverse, Step, Target, UnitAction, UnknownKeys};
 use super::stored::Unit;
 use crate::finding::{Code, Finding, Severity};
 use crate::id::{ChangeId, ServiceId};
+use crate::journal::{FIRST_VERSION, sorted_hash};
 use crate::swarm::{GroupKey, hex};
 use crate::time::Time;
-
-/// The oldest format version of plans and records.
-pub(crate) const FIRST_FORMAT: u32 = 1;
-/// The newest format version of plans and records that this program knows.
-pub(crate) const NEWEST_FORMAT: u32 = 2;
 
 /// The purpose of a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,8 +42,8 @@ impl PlanKind {
     /// so that an older program can finish it.
     pub fn format(self) -> u32 {
         match self {
-            Self::Pin | Self::Rollback | Self::Redeploy | Self::ExternalDeploy => FIRST_FORMAT,
-            Self::Scale | Self::Nodes => NEWEST_FORMAT,
+            Self::Pin | Self::Rollback | Self::Redeploy | Self::ExternalDeploy => FIRST_VERSION,
+            Self::Scale | Self::Nodes => 2,
         }
     }
 
@@ -203,7 +199,7 @@ impl Plan {
 pub fn identity(plan: &Plan) -> String {
     let steps: Vec<Value> = plan.units.iter().map(|step| Unit::from(step).identity()).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
-    hex(&Sha256::digest(crate::journal::sorted_hash(&all).as_bytes()))[..12].to_owned()
+    hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
 }
 
 /// The immutable part of a change in the journal.
@@ -218,6 +214,13 @@ pub struct ChangeRecord {
     /// Keys that this version does not know.
     #[serde(flatten)]
     pub extra: UnknownKeys,
+}
+
+impl ChangeRecord {
+    /// Returns the size of its JSON as the journal stores it, in bytes.
+    pub fn size(&self) -> usize {
+        serde_json::to_vec(self).map_or(usize::MAX, |data| data.len())
+    }
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::check::{data_step, removed_secrets};
 use crate::finding::{Code, Finding, Severity, gathered};
 use crate::history::{evidence, failed_here};
 use crate::image::{ImageRef, same};
-use crate::journal::{RECORD_LIMIT, record_size};
+use crate::journal::RECORD_LIMIT;
 use crate::pins::{PinDoc, PinScope, effective};
 use crate::plan::ImageRecord;
 use crate::registry::{FactQuery, Facts};
@@ -265,7 +265,7 @@ impl<'a> Planner<'a> {
         plan.id = identity(&plan);
         let mut record =
             ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
-        let is_too_large = record_size(&record) > RECORD_LIMIT;
+        let is_too_large = record.size() > RECORD_LIMIT;
         let plan = &mut record.plan;
         if is_too_large {
             let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
@@ -368,7 +368,7 @@ mod tests {
 
     use crate::history::{CandidateSource, TargetSearch, way_back};
     use crate::image::{Digest, Platform};
-    use crate::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState, record_size};
+    use crate::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState};
     use crate::plan::ChangeRecord;
     use crate::plan::*;
     use crate::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
@@ -566,9 +566,9 @@ mod tests {
             let text = format!("# {}\nimage = \"r.io/pg:2\"\n", "x".repeat(bytes));
             plan(&pin(&text), &world, &facts, sample::NOW)
         };
-        let room = RECORD_LIMIT - record_size(&record_of(&padded(0).plan));
+        let room = RECORD_LIMIT - ChangeRecord::size(&record_of(&padded(0).plan));
         let (fits, over) = (padded(room), padded(room + 1));
-        assert_eq!(record_size(&record_of(&fits.plan)), 1_023_999);
+        assert_eq!(ChangeRecord::size(&record_of(&fits.plan)), 1_023_999);
         let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
         assert!(!codes(&fits.plan).contains(&"plan-too-large") && plan_needs(&fits, &consent).is_empty());
         assert!(codes(&over.plan).contains(&"plan-too-large") && !plan_needs(&over, &consent).is_empty());

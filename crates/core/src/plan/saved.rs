@@ -5,9 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::stored::Unit;
 use super::{Goal, PlanOptions, identity};
-use crate::journal::sorted_hash;
+use crate::journal::{FIRST_VERSION, VERSION, sorted_hash};
 use crate::plan::Plan;
-use crate::plan::model::{FIRST_FORMAT, NEWEST_FORMAT};
 
 /// A saved plan, with the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,8 +81,8 @@ impl SavedPlan {
         let value: serde_json::Value = serde_json::from_str(text)
             .map_err(|error| SavedPlanError::NoPlan(format!("invalid JSON (line {})", error.line())))?;
         match value.get("v").and_then(serde_json::Value::as_u64) {
-            Some(v) if (u64::from(FIRST_FORMAT)..=u64::from(NEWEST_FORMAT)).contains(&v) => {}
-            Some(v) if v > u64::from(NEWEST_FORMAT) => return Err(SavedPlanError::Newer(v)),
+            Some(v) if (u64::from(FIRST_VERSION)..=u64::from(VERSION)).contains(&v) => {}
+            Some(v) if v > u64::from(VERSION) => return Err(SavedPlanError::Newer(v)),
             _ => return Err(SavedPlanError::NoPlan("the format version is missing".into())),
         }
         let saved = Self::deserialize(&value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;

@@ -17,7 +17,7 @@ use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress};
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
-use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState, record_size};
+use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState};
 use pinnace_core::plan::{ChangeRecord, Plan, Target};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
@@ -47,7 +47,7 @@ pub(super) async fn begin(
     }
     may_update(&cluster, &plan).await?;
     let record = ChangeRecord { v: plan.v, change: change.clone(), plan, extra: serde_json::Map::new() };
-    let size = record_size(&record);
+    let size = record.size();
     if size > RECORD_LIMIT {
         return Err(StartRefusal::NotJournaled {
             why: format!("its record would be {size} bytes, and the swarm's limit is {RECORD_LIMIT}"),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::journal::{RECORD_LIMIT, record_size};
+use pinnace_core::journal::RECORD_LIMIT;
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::swarm::GroupKey;
 use serde_json::json;
@@ -335,9 +335,9 @@ async fn a_record_at_the_limit_is_stored_and_one_beyond_is_refused() {
         }}))
         .unwrap()
     };
-    let room = RECORD_LIMIT - record_size(&record("fits", 0));
+    let room = RECORD_LIMIT - ChangeRecord::size(&record("fits", 0));
     let (fits, over) = (record("fits", room), record("over", room + 1));
-    assert_eq!((record_size(&fits), record_size(&over)), (1_023_999, 1_024_000));
+    assert_eq!((fits.size(), over.size()), (1_023_999, 1_024_000));
     journal.put_record(&fits).await.unwrap();
     assert_eq!(journal.record(&"fits".into()).await.unwrap(), Some(fits));
     let refused = journal.put_record(&over).await.unwrap_err();
