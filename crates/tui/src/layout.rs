@@ -23,23 +23,30 @@ pub struct TerminalSize {
     pub height: u16,
 }
 
-/// A part of the screen, in cells.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ScreenArea {
-    /// The leftmost column.
-    pub x: u16,
-    /// The topmost row.
-    pub y: u16,
-    /// The number of columns.
-    pub width: u16,
-    /// The number of rows.
-    pub height: u16,
-}
-
-impl ScreenArea {
+/// The division of a part of the screen.
+pub(crate) trait Area {
     /// Cuts off rows at the top and returns them.
     #[must_use]
-    pub(crate) fn take_top(&mut self, rows: u16) -> Self {
+    fn take_top(&mut self, rows: u16) -> Self;
+
+    /// Cuts off rows at the bottom and returns them.
+    #[must_use]
+    fn take_bottom(&mut self, rows: u16) -> Self;
+
+    /// Cuts off columns at the right and returns them.
+    #[must_use]
+    fn take_right(&mut self, columns: u16) -> Self;
+
+    /// Cuts off columns at the left and returns them.
+    #[must_use]
+    fn take_left(&mut self, columns: u16) -> Self;
+
+    /// Returns the line of the area that lies at this cell.
+    fn line_at(self, column: u16, row: u16) -> Option<usize>;
+}
+
+impl Area for Rect {
+    fn take_top(&mut self, rows: u16) -> Self {
         let rows = rows.min(self.height);
         let top = Self { height: rows, ..*self };
         self.y += rows;
@@ -47,25 +54,19 @@ impl ScreenArea {
         top
     }
 
-    /// Cuts off rows at the bottom and returns them.
-    #[must_use]
-    pub(crate) fn take_bottom(&mut self, rows: u16) -> Self {
+    fn take_bottom(&mut self, rows: u16) -> Self {
         let rows = rows.min(self.height);
         self.height -= rows;
         Self { y: self.y + self.height, height: rows, ..*self }
     }
 
-    /// Cuts off columns at the right and returns them.
-    #[must_use]
-    pub(crate) fn take_right(&mut self, columns: u16) -> Self {
+    fn take_right(&mut self, columns: u16) -> Self {
         let columns = columns.min(self.width);
         self.width -= columns;
         Self { x: self.x + self.width, width: columns, ..*self }
     }
 
-    /// Cuts off columns at the left and returns them.
-    #[must_use]
-    pub(crate) fn take_left(&mut self, columns: u16) -> Self {
+    fn take_left(&mut self, columns: u16) -> Self {
         let columns = columns.min(self.width);
         let left = Self { width: columns, ..*self };
         self.x += columns;
@@ -73,8 +74,7 @@ impl ScreenArea {
         left
     }
 
-    /// Returns the line of the area that lies at this cell.
-    pub(crate) fn line_at(self, column: u16, row: u16) -> Option<usize> {
+    fn line_at(self, column: u16, row: u16) -> Option<usize> {
         let is_inside =
             (self.x..self.x + self.width).contains(&column) && (self.y..self.y + self.height).contains(&row);
         is_inside.then(|| usize::from(row - self.y))
@@ -155,23 +155,23 @@ impl DetailsPlace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FrameLayout {
     /// The top line.
-    pub header: ScreenArea,
+    pub header: Rect,
     /// The banner; zero rows while there is none.
-    pub banner: ScreenArea,
+    pub banner: Rect,
     /// The area between header and banner above, notice, tour and footer below.
-    pub body: ScreenArea,
+    pub body: Rect,
     /// The line of the last notice; zero rows while there is none.
-    pub notice: ScreenArea,
+    pub notice: Rect,
     /// The tour through the demo; zero rows while it is not shown.
-    pub tour: ScreenArea,
+    pub tour: Rect,
     /// The bottom line.
-    pub footer: ScreenArea,
+    pub footer: Rect,
 }
 
 /// Divides the screen; `banner`, `notice` and `tour` say whether these are shown. They get separate rows, so that they
 /// hide nothing.
 pub fn frame(size: TerminalSize, banner: bool, notice: bool, tour: bool) -> FrameLayout {
-    let mut body = ScreenArea { x: 0, y: 0, width: size.width, height: size.height };
+    let mut body = Rect { x: 0, y: 0, width: size.width, height: size.height };
     let header = body.take_top(1);
     let banner = body.take_top(u16::from(banner));
     let footer = body.take_bottom(1);
@@ -184,21 +184,21 @@ pub fn frame(size: TerminalSize, banner: bool, notice: bool, tour: bool) -> Fram
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FleetLayout {
     /// The pane of clusters and nodes; zero columns on a narrow terminal.
-    pub left: ScreenArea,
+    pub left: Rect,
     /// The column headings of the services.
-    pub heading: ScreenArea,
+    pub heading: Rect,
     /// The rows of the services.
-    pub list: ScreenArea,
+    pub list: Rect,
     /// The details of the selected row below the list; zero rows if they are not there.
-    pub strip: ScreenArea,
+    pub strip: Rect,
     /// The details of the selected row beside the list; zero columns if they are not there.
-    pub details: ScreenArea,
+    pub details: Rect,
     /// The nodes in one line, if there is no left pane.
-    pub nodes: ScreenArea,
+    pub nodes: Rect,
 }
 
 /// Divides the body of the fleet screen; `nodes` says whether the nodes are shown.
-pub(crate) fn fleet(size: TerminalSize, body: ScreenArea, nodes: bool, details: DetailsPlace) -> FleetLayout {
+pub(crate) fn fleet(size: TerminalSize, body: Rect, nodes: bool, details: DetailsPlace) -> FleetLayout {
     let mut rest = body;
     let place = details.at(size);
     let has_left = nodes && size.width >= if place == DetailsPlace::Right { WIDE_BESIDE } else { WIDE };
@@ -211,7 +211,7 @@ pub(crate) fn fleet(size: TerminalSize, body: ScreenArea, nodes: bool, details: 
 }
 
 /// Cuts off the columns of the details that stand beside a list; none if they do not stand there.
-pub(crate) fn take_details(size: TerminalSize, list: &mut ScreenArea, details: DetailsPlace) -> ScreenArea {
+pub(crate) fn take_details(size: TerminalSize, list: &mut Rect, details: DetailsPlace) -> Rect {
     let beside = (list.width * 2 / 5).min(list.width.saturating_sub(LIST));
     list.take_right(if details.at(size) == DetailsPlace::Right { beside } else { 0 })
 }
@@ -228,12 +228,12 @@ fn strip_height(size: TerminalSize) -> u16 {
 /// The parts of a screen with a summary on top and a list below.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SummaryListLayout {
-    pub summary: ScreenArea,
-    pub list: ScreenArea,
+    pub summary: Rect,
+    pub list: Rect,
 }
 
 /// Divides a body into a summary of `rows` rows and a list; the list keeps at least three rows.
-pub(crate) fn titled(body: ScreenArea, rows: u16) -> SummaryListLayout {
+pub(crate) fn titled(body: Rect, rows: u16) -> SummaryListLayout {
     let mut list = body;
     let summary = list.take_top(rows.min(body.height.saturating_sub(3)));
     SummaryListLayout { summary, list }
@@ -243,15 +243,15 @@ pub(crate) fn titled(body: ScreenArea, rows: u16) -> SummaryListLayout {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CandidatesLayout {
     /// The service in question, and the column headings.
-    pub summary: ScreenArea,
+    pub summary: Rect,
     /// The candidates.
-    pub list: ScreenArea,
+    pub list: Rect,
     /// The selected candidate in full; zero rows on a low terminal.
-    pub strip: ScreenArea,
+    pub strip: Rect,
 }
 
 /// Divides the body of the screen that lists rollback candidates.
-pub fn earlier(body: ScreenArea) -> CandidatesLayout {
+pub fn earlier(body: Rect) -> CandidatesLayout {
     let SummaryListLayout { summary, mut list } = titled(body, 2);
     let strip = list.take_bottom(if body.height >= 12 { 5 } else { 0 });
     CandidatesLayout { summary, list, strip }
@@ -261,11 +261,11 @@ pub fn earlier(body: ScreenArea) -> CandidatesLayout {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PinsLayout {
     /// The edited group and the status of its text.
-    pub title: ScreenArea,
+    pub title: Rect,
     /// The text of the pins.
-    pub text: ScreenArea,
+    pub text: Rect,
     /// The effective images; a single row if there is no room beside or below the text.
-    pub images: ScreenArea,
+    pub images: Rect,
 }
 
 impl PinsLayout {
@@ -277,7 +277,7 @@ impl PinsLayout {
 
 /// Divides the body of the pins screen. The effective images stand beside the text on a wide terminal, below it
 /// on a tall one, and otherwise replace it when a key is pressed.
-pub fn pins(size: TerminalSize, body: ScreenArea) -> PinsLayout {
+pub fn pins(size: TerminalSize, body: Rect) -> PinsLayout {
     let mut text = body;
     let title = text.take_top(1);
     if size.is_wide() {
@@ -296,17 +296,17 @@ const CHOICES: usize = 10;
 
 /// Returns how many completions fit under a line of the pins, for a text of this area. The line itself stays
 /// visible, and the list has a frame and one line about the selected completion.
-pub fn choices(text: ScreenArea) -> usize {
+pub fn choices(text: Rect) -> usize {
     usize::from(text.height).saturating_sub(4).clamp(1, CHOICES)
 }
 
 /// Returns the area of a window over the body, as large as its content needs and the body allows.
-pub(crate) fn popup(body: ScreenArea, width: u16, height: u16) -> ScreenArea {
+pub(crate) fn popup(body: Rect, width: u16, height: u16) -> Rect {
     /// The least room beside a window, in cells: less would show only fragments of words.
     const LEAST_BESIDE: u16 = 12;
     let width = if width.saturating_add(LEAST_BESIDE) > body.width { body.width } else { width };
     let height = height.min(body.height);
-    ScreenArea { x: body.x + (body.width - width) / 2, y: body.y + (body.height - height) / 3, width, height }
+    Rect { x: body.x + (body.width - width) / 2, y: body.y + (body.height - height) / 3, width, height }
 }
 
 /// Returns the first line to show, so that `cursor` (a line and its number of lines) is in view; scrolls as
@@ -315,17 +315,6 @@ pub(crate) fn scrolled(top: usize, cursor: (usize, usize), page: usize, total: u
     let (line, lines) = cursor;
     let lowest = (line + lines).saturating_sub(page);
     top.clamp(lowest.min(line), line).min(total.saturating_sub(page))
-}
-
-/// Converts an area of the layout into the drawing library's type.
-pub(crate) fn rect(area: ScreenArea) -> Rect {
-    Rect::new(area.x, area.y, area.width, area.height)
-}
-
-impl From<Rect> for ScreenArea {
-    fn from(area: Rect) -> Self {
-        Self { x: area.x, y: area.y, width: area.width, height: area.height }
-    }
 }
 
 /// Returns the index of the item that covers a line, given the number of lines of each.

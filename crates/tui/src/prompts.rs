@@ -1,4 +1,5 @@
-//! What a screen hands to a dialog: a text to show, a question to ask, the purpose of an input line, the pins to choose an image for.
+//! What a screen hands to a dialog: a text to show, a question to ask, the purpose of an input line, the pins to choose
+//! an image for.
 
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::pins::PinScope;

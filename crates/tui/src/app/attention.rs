@@ -2,9 +2,10 @@
 
 use pinnace_core::journal::UnitState;
 use pinnace_core::sanitize::clean;
+use pinnace_core::settings::NotificationKind;
 
 use crate::app::State;
-use crate::config::NotificationKind;
+
 use crate::model::Model;
 use crate::model::clusters::at_work;
 use crate::msg::Effect;
@@ -35,7 +36,7 @@ pub fn window_title(state: &State) -> Option<String> {
 }
 
 /// Calls the operator, who may look elsewhere while a change runs.
-pub(crate) fn call(model: &Model, text: String, effects: &mut Vec<Effect>) {
+pub(super) fn call(model: &Model, text: String, effects: &mut Vec<Effect>) {
     if model.config.settings.notify != NotificationKind::None {
         effects.push(Effect::Notify(text));
     }

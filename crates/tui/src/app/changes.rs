@@ -1,6 +1,6 @@
 //! The news of the changes that this console carries out.
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind as Happened, OperatorCommand};
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, OperatorCommand};
 use pinnace_core::finding::Severity;
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::ChangeState;
@@ -18,7 +18,7 @@ use crate::prompts::{ActionToConfirm, TextDialog};
 use crate::screens::change::{shown, unit_text};
 
 /// Records that a requested change started.
-pub(crate) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
+pub(super) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
     let Some(one) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();
     let Some(local) = one.local_changes.iter_mut().rev().find(starting) else { return };
@@ -26,7 +26,7 @@ pub(crate) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change:
 }
 
 /// Records that a requested change did not start; nothing was posted to the engine.
-pub(crate) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &str, hint: &str) {
+pub(super) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &str, hint: &str) {
     let Some(one) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &LocalChange| local.plan.id == plan && local.is_starting();
     let Some(at) = one.local_changes.iter().rposition(starting) else { return };
@@ -40,7 +40,7 @@ pub(crate) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &s
 }
 
 /// Records that this console is done with a change, with any outcome.
-pub(crate) fn finished(state: &mut State, cluster: ClusterId, change: &ChangeId, text: &str) {
+pub(super) fn finished(state: &mut State, cluster: ClusterId, change: &ChangeId, text: &str) {
     let id = ChangeKey::Change(change.to_owned());
     let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
     local.stage = ChangeStage::Over { change: change.to_owned(), text: clean(text) };
@@ -63,7 +63,7 @@ fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
 }
 
 /// Folds an event into its change; drops events of changes that this console did not start.
-pub(crate) fn take(
+pub(super) fn take(
     state: &mut State,
     cluster: ClusterId,
     change: &ChangeId,
@@ -84,7 +84,7 @@ pub(crate) fn take(
         && local.plan.kind == PlanKind::Pin
         && !local.keeps_draft;
     let name = state.model.name_of(cluster, &group);
-    if let Happened::Ended { state: outcome, .. } = &event.kind {
+    if let ChangeEventKind::Ended { state: outcome, .. } = &event.kind {
         over(state, &id, &name, outcome.label());
         attention::call(&state.model, format!("the change of {name} ended: {}", outcome.label()), effects);
     }
@@ -104,7 +104,7 @@ pub(crate) fn take(
 
 /// Describes the running changes that quitting would leave unfinished, else the groups that wait for their turn, for the
 /// confirmation; `None` without any.
-pub(crate) fn at_work_told(state: &State) -> Option<String> {
+pub(super) fn at_work_told(state: &State) -> Option<String> {
     let mut open = at_work(&state.model);
     let Some((cluster, first)) = open.next() else { return group_queue::left_by_quitting(state) };
     let more = open.count();
@@ -113,7 +113,7 @@ pub(crate) fn at_work_told(state: &State) -> Option<String> {
 }
 
 /// Closes a confirmation that lost its object while it was open: the change ended or continued.
-pub(crate) fn settle_question(state: &mut State) {
+pub(super) fn settle_question(state: &mut State) {
     let Some(Dialog::Ask(question)) = &state.modal else { return };
     let is_moot = match &question.what {
         ActionToConfirm::Quit => at_work_told(state).is_none(),
@@ -137,14 +137,14 @@ pub(crate) fn settle_question(state: &mut State) {
 }
 
 /// Returns whether the passing of time alone changes what the change screen shows.
-pub(crate) fn is_moving(state: &State) -> bool {
+pub(super) fn is_moving(state: &State) -> bool {
     let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
     let one = state.model.clusters.get(screen.cluster);
     one.and_then(|one| find(&one.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
 }
 
 /// Keeps the open window with the details of a unit up to date while the change goes on.
-pub(crate) fn follow_details(state: &mut State) {
+pub(super) fn follow_details(state: &mut State) {
     let (Some(Dialog::Detail(window)), Some(OpenScreen::Change(screen))) = (&state.modal, state.screens.last()) else {
         return;
     };

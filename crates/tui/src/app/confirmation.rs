@@ -1,7 +1,7 @@
 //! What is asked before a plan is applied or a change is ordered to do something.
 //!
-//! A change of a protected cluster has a reason, and the operator types the cluster's name before a plan is applied or an unfinished
-//! change is taken over.
+//! A change of a protected cluster has a reason, and the operator types the cluster's name before a plan is applied or
+//! an unfinished change is taken over.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::screens::change::{self, shown};
 use crate::screens::plan::{self, readiness};
 
 /// Asks for what a protected cluster needs, then for confirmation, as far as either is due, and acts.
-pub(crate) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
+pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
     if !asks(state, what) {
         ask(state, what, true, effects);
     }
@@ -42,7 +42,7 @@ fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effect
 }
 
 /// Does what was confirmed, or needs no confirmation.
-pub(crate) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
+pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
     if what == ActionToConfirm::Quit {
         return effects.push(Effect::Quit);
     }
@@ -56,7 +56,7 @@ pub(crate) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
             group_queue::begin(state, plans, effects);
         }
         (Some(OpenScreen::Change(screen)), ActionToConfirm::OperatorCommand(order)) => {
-            change::order(&mut state.model, screen, order, effects)
+            change::order(&mut state.model, screen, order, effects);
         }
         _ => {}
     }
@@ -104,7 +104,7 @@ fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
 }
 
 /// Asks for the reason or for the name of a cluster, if the action needs them; returns whether it asks.
-pub(crate) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
+pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
     // A name holds for one attempt.
     set_name(state, None);
     let Some(cluster) = clusters_to_name(state, what).first().copied() else { return false };
@@ -131,7 +131,7 @@ fn ask_name(state: &mut State, cluster: ClusterId, what: ActionToConfirm) {
 
 /// Takes the typed name of the cluster that the header names. If it is the right one, asks for that of the next cluster, or
 /// continues.
-pub(crate) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, effects: &mut Vec<Effect>) {
+pub(super) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, effects: &mut Vec<Effect>) {
     state.set_dialog(None);
     let (cluster, name) = (state.model.active, state.model.cluster().name.clone());
     set_name(state, Some((cluster, typed.trim())));

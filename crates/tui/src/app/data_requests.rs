@@ -24,7 +24,7 @@ use crate::screens::fleet::{cluster_lists, marked_actions, visible};
 const VERSIONS: Duration = Duration::from_secs(3600);
 
 /// Emits the effects for polling and queries; an equal request is not repeated.
-pub(crate) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
     let is_only_listed = state.model.all_clusters && state.screens.is_empty();
     let one = &mut state.model.clusters[state.model.active];
     // A cluster in the list of all is connected once the operator opens it, not when the cursor passes it.
@@ -80,7 +80,7 @@ fn attend(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Emits the registries to watch, for each cluster whose services run from others than before.
-pub(crate) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
+pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
     for (cluster, one) in model.clusters.iter_mut() {
         let hosts = one.recorder.registries.new_hosts(&one.world);
         effects.extend(hosts.map(|hosts| Effect::WatchRegistries { cluster, hosts }));
@@ -88,7 +88,7 @@ pub(crate) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
 }
 
 /// Forgets the facts that age, and reads the swarms on the screen again.
-pub(crate) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.top().shown_clusters(&state.model) {
         if let Some(one) = state.model.clusters.get_mut(cluster) {
             one.facts.forget_tags();

@@ -28,62 +28,61 @@ use crate::widgets::line_input::{LineInput, editing};
 use crate::widgets::popup::{PICKS, popup_page};
 use crate::wrap::wrapped;
 
-/// Draws the open dialog, if any.
-pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
-    match &state.modal {
-        None | Some(Dialog::FooterInput(_)) => {}
-        Some(Dialog::Help(scroll)) => help::view(frame, area, &state.model, theme, &help_lines(state), *scroll),
-        Some(Dialog::Palette(list)) => {
-            let selection = state.selection();
-            view::view(frame, area, &state.model, theme, list, &|action| {
-                resolve_on_screen(state, &selection, action).err()
-            });
+/// The actions of the console that work while a dialog is open.
+const OVER_DIALOGS: [Action; 11] = [
+    Action::Quit,
+    Action::ForceQuit,
+    Action::Suspend,
+    Action::Redraw,
+    Action::Refresh,
+    Action::Tour,
+    Action::Mouse,
+    Action::Help,
+    Action::Messages,
+    Action::Palette,
+    Action::ThemePicker,
+];
+
+/// Resolves an action while a dialog is open.
+pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) -> Resolution {
+    match (dialog, action) {
+        (_, Action::Tour) if state.model.tour.is_none() => Err(Unavailable::NoTour),
+        _ if OVER_DIALOGS.contains(&action) => Ok(Intent::Console(action)),
+        (Dialog::Ask(question), _)
+            if question.what.is_confirmed_by(action) && reading_time::ends_at(state).is_some() =>
+        {
+            Err(Unavailable::ShownJustNow)
         }
-        Some(Dialog::NodeActions(list, title)) => picker::view(frame, area, &state.model, theme, title, list),
-        Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, theme, "theme", list),
-        Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
-        Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
-        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
-        Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
-        Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),
+        // Of the orders, only the one that is asked about confirms.
+        (Dialog::Ask(question), Action::ResumeContinue | Action::ResumeRollBack | Action::ResumeKeep)
+            if !question.what.is_confirmed_by(action) =>
+        {
+            Err(Unavailable::NotHere)
+        }
+        (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
+            Err(Unavailable::NoRow)
+        }
+        _ => Ok(Intent::Local(action)),
     }
 }
 
-/// Edits the line of the open dialog, and updates what depends on it.
-pub(crate) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
-    match &mut state.modal {
-        Some(Dialog::FooterInput(prompt)) => {
-            change(&mut prompt.line);
-            let (what, text) = (prompt.what, prompt.line.text().to_owned());
-            take_line(state, what, &text);
-            help_with_filter(state);
+/// Opens the dialog of an action of the console.
+pub(super) fn open(state: &mut State, action: Action) {
+    let dialog = match action {
+        Action::Help => Dialog::Help(ListState::default()),
+        Action::Messages => {
+            let len = state.model.messages.len();
+            Dialog::Messages(ListState { at: len.saturating_sub(1), top: len.saturating_sub(popup_page(&state.model)) })
         }
-        Some(Dialog::Palette(palette)) => palette.edit(change),
-        Some(Dialog::NodeActions(palette, _)) => {
-            change(&mut palette.line);
-            palette.at = 0;
-        }
-        Some(Dialog::Themes(palette, _)) => {
-            change(&mut palette.line);
-            palette.at = 0;
-            show_theme(state);
-        }
-        Some(Dialog::Images(picker)) => change(&mut picker.line),
-        Some(Dialog::Login(form)) => login::edit(form, change),
-        _ => {}
-    }
+        Action::Palette => Dialog::Palette(Box::new(go_to::new_palette(state))),
+        Action::ThemePicker => Dialog::Themes(picker::themes(&state.model), state.model.config.theme.name().to_owned()),
+        Action::Login => Dialog::Login(Box::new(login::likely(&state.model, state.selection(), state.top().images()))),
+        _ => return,
+    };
+    state.set_dialog(Some(dialog));
 }
 
-/// Uses the selected theme at once, as a preview.
-fn show_theme(state: &mut State) {
-    let Some(Dialog::Themes(palette, _)) = &state.modal else { return };
-    let name = palette.chosen().map(|item| item.name.clone());
-    if let Some(theme) = state.model.config.themes.iter().find(|theme| Some(theme.name()) == name.as_deref()) {
-        state.model.config.theme = theme.clone();
-    }
-}
-
-pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     if let Some(change) = editing(action)
         && matches!(
             state.modal,
@@ -129,6 +128,86 @@ pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         }
         Some(Dialog::Help(_) | Dialog::Detail(_)) => slide(state, action),
         _ => {}
+    }
+}
+
+/// Takes the text of the input line. A text that cannot be used stays there.
+fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
+    let Some(Dialog::FooterInput(input)) = state.modal.take() else { return };
+    state.refocus();
+    let text = input.line.text();
+    let taken = match input.what {
+        FooterInputPurpose::Replicas => take_number(state, &input, effects),
+        FooterInputPurpose::ReasonFor(what) => {
+            asks(state, what);
+            Ok(())
+        }
+        FooterInputPurpose::ClusterName(what) => {
+            take_name(state, what, text, effects);
+            Ok(())
+        }
+        what => {
+            let (screen, model) = state.top_mut();
+            screen.enter_line(model, what, text, effects)
+        }
+    };
+    if let Err(why) = taken {
+        state.model.say(Severity::Warning, why, "");
+        state.set_dialog(Some(Dialog::FooterInput(input)));
+    }
+}
+
+/// Plans the typed number of replicas, or the typed difference.
+fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>) -> Result<(), String> {
+    // A service that vanished meanwhile would leave its number to the next one in the list.
+    if input.services != input_line::scaled_services(state) {
+        let hint = "look at the selection, and type the number again";
+        state.model.say(Severity::Warning, "not planned: the selected services changed meanwhile", hint);
+        return Ok(());
+    }
+    let intent = if marked_actions::has_marks(&state.model, &state.fleet) {
+        marked_actions::set_replicas(&mut state.model, &state.fleet, input.line.text())
+            .map_err(|why| why.to_string())?
+    } else {
+        let Ok(service) = commands::scalable(&state.model, &state.selection()) else { return Ok(()) };
+        let target = ReplicaTarget::read(input.line.text(), service.replicas)?;
+        Intent::Scale(service, target)
+    };
+    perform(state, intent, effects);
+    Ok(())
+}
+
+/// Edits the line of the open dialog, and updates what depends on it.
+pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
+    match &mut state.modal {
+        Some(Dialog::FooterInput(prompt)) => {
+            change(&mut prompt.line);
+            let (what, text) = (prompt.what, prompt.line.text().to_owned());
+            take_line(state, what, &text);
+            help_with_filter(state);
+        }
+        Some(Dialog::Palette(palette)) => palette.edit(change),
+        Some(Dialog::NodeActions(palette, _)) => {
+            change(&mut palette.line);
+            palette.at = 0;
+        }
+        Some(Dialog::Themes(palette, _)) => {
+            change(&mut palette.line);
+            palette.at = 0;
+            show_theme(state);
+        }
+        Some(Dialog::Images(picker)) => change(&mut picker.line),
+        Some(Dialog::Login(form)) => login::edit(form, change),
+        _ => {}
+    }
+}
+
+/// Uses the selected theme at once, as a preview.
+fn show_theme(state: &mut State) {
+    let Some(Dialog::Themes(palette, _)) = &state.modal else { return };
+    let name = palette.chosen().map(|item| item.name.clone());
+    if let Some(theme) = state.model.config.themes.iter().find(|theme| Some(theme.name()) == name.as_deref()) {
+        state.model.config.theme = theme.clone();
     }
 }
 
@@ -204,108 +283,29 @@ fn slide(state: &mut State, action: Action) {
     }
 }
 
-/// Resolves an action while a dialog is open.
-pub(crate) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) -> Resolution {
-    match (dialog, action) {
-        (_, Action::Tour) if state.model.tour.is_none() => Err(Unavailable::NoTour),
-        _ if OVER_DIALOGS.contains(&action) => Ok(Intent::Console(action)),
-        (Dialog::Ask(question), _)
-            if question.what.is_confirmed_by(action) && reading_time::ends_at(state).is_some() =>
-        {
-            Err(Unavailable::ShownJustNow)
+/// Draws the open dialog, if any.
+pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
+    match &state.modal {
+        None | Some(Dialog::FooterInput(_)) => {}
+        Some(Dialog::Help(scroll)) => help::view(frame, area, &state.model, theme, &help_lines(state), *scroll),
+        Some(Dialog::Palette(list)) => {
+            let selection = state.selection();
+            view::view(frame, area, &state.model, theme, list, &|action| {
+                resolve_on_screen(state, &selection, action).err()
+            });
         }
-        // Of the orders, only the one that is asked about confirms.
-        (Dialog::Ask(question), Action::ResumeContinue | Action::ResumeRollBack | Action::ResumeKeep)
-            if !question.what.is_confirmed_by(action) =>
-        {
-            Err(Unavailable::NotHere)
-        }
-        (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
-            Err(Unavailable::NoRow)
-        }
-        _ => Ok(Intent::Local(action)),
+        Some(Dialog::NodeActions(list, title)) => picker::view(frame, area, &state.model, theme, title, list),
+        Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, theme, "theme", list),
+        Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
+        Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
+        Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
+        Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
+        Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),
     }
-}
-
-/// The actions of the console that work while a dialog is open.
-const OVER_DIALOGS: [Action; 11] = [
-    Action::Quit,
-    Action::ForceQuit,
-    Action::Suspend,
-    Action::Redraw,
-    Action::Refresh,
-    Action::Tour,
-    Action::Mouse,
-    Action::Help,
-    Action::Messages,
-    Action::Palette,
-    Action::ThemePicker,
-];
-
-/// Opens the dialog of an action of the console.
-pub(crate) fn open(state: &mut State, action: Action) {
-    let dialog = match action {
-        Action::Help => Dialog::Help(ListState::default()),
-        Action::Messages => {
-            let len = state.model.messages.len();
-            Dialog::Messages(ListState { at: len.saturating_sub(1), top: len.saturating_sub(popup_page(&state.model)) })
-        }
-        Action::Palette => Dialog::Palette(Box::new(go_to::new_palette(state))),
-        Action::ThemePicker => Dialog::Themes(picker::themes(&state.model), state.model.config.theme.name().to_owned()),
-        Action::Login => Dialog::Login(Box::new(login::likely(&state.model, state.selection(), state.top().images()))),
-        _ => return,
-    };
-    state.set_dialog(Some(dialog));
 }
 
 /// Lists the keys of the top screen, with the reason for each that is not possible now.
 fn help_lines(state: &State) -> Vec<HelpLine> {
     let selection = state.selection();
     help::help(&state.model, &|action| resolve_on_screen(state, &selection, action).err())
-}
-
-/// Takes the text of the input line. A text that cannot be used stays there.
-fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
-    let Some(Dialog::FooterInput(input)) = state.modal.take() else { return };
-    state.refocus();
-    let text = input.line.text();
-    let taken = match input.what {
-        FooterInputPurpose::Replicas => take_number(state, &input, effects),
-        FooterInputPurpose::ReasonFor(what) => {
-            asks(state, what);
-            Ok(())
-        }
-        FooterInputPurpose::ClusterName(what) => {
-            take_name(state, what, text, effects);
-            Ok(())
-        }
-        what => {
-            let (screen, model) = state.top_mut();
-            screen.enter_line(model, what, text, effects)
-        }
-    };
-    if let Err(why) = taken {
-        state.model.say(Severity::Warning, why, "");
-        state.set_dialog(Some(Dialog::FooterInput(input)));
-    }
-}
-
-/// Plans the typed number of replicas, or the typed difference.
-fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>) -> Result<(), String> {
-    // A service that vanished meanwhile would leave its number to the next one in the list.
-    if input.services != input_line::scaled_services(state) {
-        let hint = "look at the selection, and type the number again";
-        state.model.say(Severity::Warning, "not planned: the selected services changed meanwhile", hint);
-        return Ok(());
-    }
-    let intent = if marked_actions::has_marks(&state.model, &state.fleet) {
-        marked_actions::set_replicas(&mut state.model, &state.fleet, input.line.text())
-            .map_err(|why| why.to_string())?
-    } else {
-        let Ok(service) = commands::scalable(&state.model, &state.selection()) else { return Ok(()) };
-        let target = ReplicaTarget::read(input.line.text(), service.replicas)?;
-        Intent::Scale(service, target)
-    };
-    perform(state, intent, effects);
-    Ok(())
 }

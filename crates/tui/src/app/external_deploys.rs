@@ -9,7 +9,7 @@ use crate::msg::Effect;
 const AT_KEYS: Duration = Duration::from_millis(300);
 
 /// Emits an effect for each recording that is due.
-pub(crate) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
+pub(super) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
     let now = model.now;
     let at_keys = model.last_key.is_some_and(|key| now.since(key) < AT_KEYS);
     for (cluster, one) in model.clusters.iter_mut() {

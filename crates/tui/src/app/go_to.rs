@@ -19,7 +19,7 @@ use crate::screens::{Destination, fleet};
 use crate::widgets::popup::PICKS;
 
 /// Completes an open palette with the swarm's first lists.
-pub(crate) fn after_message(state: &mut State) {
+pub(super) fn after_message(state: &mut State) {
     if let Some(Dialog::Palette(mut palette)) = state.modal.take_if(|modal| matches!(modal, Dialog::Palette(_))) {
         palette.complete(|| new_palette(state));
         state.modal = Some(Dialog::Palette(palette));
@@ -27,7 +27,7 @@ pub(crate) fn after_message(state: &mut State) {
 }
 
 /// Runs an action of the palette.
-pub(crate) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     let Some(Dialog::Palette(palette)) = &mut state.modal else { return };
     if action != Action::Open {
         let len = palette.listed().len();
@@ -115,6 +115,6 @@ fn go_to_cluster(state: &mut State, id: ClusterId, effects: &mut Vec<Effect>) ->
 }
 
 /// Makes the palette of everything that is known now.
-pub(crate) fn new_palette(state: &State) -> Palette {
+pub(super) fn new_palette(state: &State) -> Palette {
     entries::palette(&state.model, fleet::nodes(&state.model, &state.fleet))
 }

@@ -1,5 +1,8 @@
 //! The changes of one action on several groups, one after another: the next begins only after the one before ended well.
 //! The groups may be of different clusters. They wait in this console alone; without it, the rest is not applied.
+//!
+//! Each group has a change of its own, because a change is an entry in one swarm's journal: it has one owner and one way back, and no
+//! cluster depends on another one.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -70,9 +73,7 @@ impl GroupQueue {
     }
 
     fn step(&mut self, state: &State) -> QueueStep {
-        let Some(one) = state.model.clusters.get(self.cluster) else {
-            return QueueStep::GiveUp("the cluster is gone".into());
-        };
+        let one = &state.model.clusters[self.cluster];
         let name = state.model.name_of(self.cluster, &self.current.0);
         let Some(change) = one.local_changes.iter().rev().find(|change| self.is_current(change)) else {
             return QueueStep::GiveUp(format!("the change of {name} is not known any more"));
@@ -110,7 +111,7 @@ impl GroupQueue {
 }
 
 /// Applies the plans: the first now, the others one after another.
-pub(crate) fn begin(state: &mut State, mut plans: VecDeque<PlanState>, effects: &mut Vec<Effect>) {
+pub(super) fn begin(state: &mut State, mut plans: VecDeque<PlanState>, effects: &mut Vec<Effect>) {
     let Some(first) = plans.pop_front() else { return };
     let admitted = match admitted(&state.model, &first) {
         Ok(admitted) => admitted,
@@ -145,9 +146,7 @@ fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut
     let progress = Progress::new(plan.units.len());
     let keeps_draft = !state.screens.iter().any(|screen| matches!(screen, OpenScreen::Pins(_)));
     let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::Claiming, progress, state.model.now);
-    if let Some(one) = state.model.clusters.get_mut(cluster) {
-        one.begin(LocalChange { keeps_draft, ..local });
-    }
+    state.model.clusters[cluster].begin(LocalChange { keeps_draft, ..local });
     let marks = &mut state.fleet.list_mut(cluster, state.model.active).marks;
     for unit in &plan.units {
         match unit.target() {
@@ -162,7 +161,7 @@ fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut
 }
 
 /// Begins the changes of the groups whose turn has come.
-pub(crate) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     for mut queue in std::mem::take(&mut state.queues) {
         match queue.step(state) {
             QueueStep::Wait => state.queues.push(queue),
@@ -204,26 +203,26 @@ pub(crate) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Returns the queries to a cluster that must be answered before the next group's turn.
-pub(crate) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
+pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let next = state.queues.iter().filter_map(|queue| queue.waiting.front());
     next.filter(|plan| plan.cluster == cluster).flat_map(|plan| plan.queries().clone()).collect()
 }
 
 /// Describes which of several groups a change is for, such as `group 2 of 3`; `None` if it is for one alone.
-pub(crate) fn place_of(state: &State, cluster: ClusterId, group: &GroupKey) -> Option<String> {
+pub(super) fn place_of(state: &State, cluster: ClusterId, group: &GroupKey) -> Option<String> {
     let queue = state.queues.iter().find(|queue| queue.cluster == cluster && queue.current.0 == *group)?;
     Some(queue.describe())
 }
 
 /// Describes the groups that would not be changed if the console ended now; `None` without any.
-pub(crate) fn left_by_quitting(state: &State) -> Option<String> {
+pub(super) fn left_by_quitting(state: &State) -> Option<String> {
     let waiting = state.queues.iter().filter(|queue| !queue.waiting.is_empty());
     let names: Vec<String> = waiting.map(|queue| queue.names(state)).collect();
     (!names.is_empty()).then(|| format!("The plans of other groups would not be applied: {}.", names.join(", ")))
 }
 
 /// Returns the lines of the question before quitting, after the one about the running change.
-pub(crate) fn lines_before_quitting(state: &State, change: String) -> Vec<String> {
+pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String> {
     let left = left_by_quitting(state);
     if left.as_ref() == Some(&change) {
         return vec![change];

@@ -7,7 +7,7 @@
 
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::swarm::{GroupKey, HealthState as Health};
+use pinnace_core::swarm::{GroupKey, HealthState};
 use pinnace_core::time::age;
 use pinnace_core::world::{ConnectionState, Degradation};
 use ratatui::Frame;
@@ -19,15 +19,13 @@ use crate::app::stack::OpenScreen;
 use crate::app::{State, group_queue, resolve_on_screen};
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::rect;
 use crate::model::Model;
 use crate::model::banner::{Banner, banner};
 use crate::model::clusters::{self, ClusterId};
 use crate::screens::{Destination, Intent};
 use crate::widgets::counts::counts;
 use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::widgets::width::{end, middle};
-use crate::wrap::width;
+use crate::wrap::{end, middle, width};
 
 /// The least room for a hint in the banner, in cells.
 const LEAST_HINT: usize = 18;
@@ -81,21 +79,21 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         let parts = layout::frame(state.model.size, true, false, false);
         let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
         put_banner(&mut pen, state, &banner);
-        draw(frame, rect(parts.banner), 0, &pen.line());
+        draw(frame, parts.banner, 0, &pen.line());
     }
 }
 
 /// Names the other clusters that need attention in up to `room` cells, or counts them; empty if none does or nothing fits.
 fn elsewhere(model: &Model, room: usize) -> String {
     let others = model.clusters.iter().filter(|(id, _)| *id != model.active);
-    let mut all: Vec<(Health, String)> = others
+    let mut all: Vec<(HealthState, String)> = others
         .filter_map(|(_, one)| {
             let name = clean(one.title());
             if matches!(one.world.link, ConnectionState::Lost { .. }) {
-                return Some((Health::Unknown, format!("{name}: no answer")));
+                return Some((HealthState::Unknown, format!("{name}: no answer")));
             }
             if let Some(limit) = one.world.degradation().filter(Degradation::blocks_changes) {
-                return Some((Health::Unknown, format!("{name}: {}", limit.label())));
+                return Some((HealthState::Unknown, format!("{name}: {}", limit.label())));
             }
             one.trouble().map(|(worst, text)| (worst, format!("{name}: {text}")))
         })

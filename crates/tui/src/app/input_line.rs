@@ -11,7 +11,7 @@ use crate::screens::fleet::{cluster_lists, marked_actions, marks};
 use crate::widgets::line_input::LineInput;
 
 /// Opens the input line with the text that the top screen has for it. Cancelling it restores `before`, or else that text.
-pub(crate) fn open(state: &mut State, what: FooterInputPurpose, before: Option<String>) {
+pub(super) fn open(state: &mut State, what: FooterInputPurpose, before: Option<String>) {
     let text = state.top().line(what).unwrap_or_default();
     let (line, before) = (LineInput::new(text), before.unwrap_or_else(|| text.to_owned()));
     let services = if what == FooterInputPurpose::Replicas { scaled_services(state) } else { Vec::new() };
@@ -26,7 +26,7 @@ pub(crate) fn open(state: &mut State, what: FooterInputPurpose, before: Option<S
 }
 
 /// Returns the services that a typed number of replicas is for.
-pub(crate) fn scaled_services(state: &State) -> Vec<String> {
+pub(super) fn scaled_services(state: &State) -> Vec<String> {
     if marked_actions::has_marks(&state.model, &state.fleet) {
         return marks::services(&state.model, &state.fleet).map(ToString::to_string).collect();
     }
@@ -34,7 +34,7 @@ pub(crate) fn scaled_services(state: &State) -> Vec<String> {
 }
 
 /// Hands the text typed so far to the top screen, unless it counts only once it is complete.
-pub(crate) fn take_line(state: &mut State, what: FooterInputPurpose, text: &str) {
+pub(super) fn take_line(state: &mut State, what: FooterInputPurpose, text: &str) {
     if !what.counts_once_complete() {
         let (screen, model) = state.top_mut();
         screen.take_line(model, what, text);
@@ -42,7 +42,7 @@ pub(crate) fn take_line(state: &mut State, what: FooterInputPurpose, text: &str)
 }
 
 /// Works out the help for the text in the fleet's filter.
-pub(crate) fn help_with_filter(state: &mut State) {
+pub(super) fn help_with_filter(state: &mut State) {
     let Some(Dialog::FooterInput(input)) = &state.modal else { return };
     if input.what != FooterInputPurpose::Filter || !state.screens.is_empty() {
         return;
@@ -58,7 +58,7 @@ pub(crate) fn help_with_filter(state: &mut State) {
 }
 
 /// Inserts the next or the previous completion of the word under the cursor.
-pub(crate) fn complete(state: &mut State, forward: bool) {
+pub(super) fn complete(state: &mut State, forward: bool) {
     let Some(Dialog::FooterInput(input)) = &mut state.modal else { return };
     let Some((part, text)) = input.help.turn(forward) else { return };
     input.line.replace(part, &text);

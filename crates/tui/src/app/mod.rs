@@ -1,7 +1,7 @@
 //! The app: the stack of screens with the open dialog, its update and its view. It is the only part that names them all.
 //!
-//! An action is resolved to an [`Intent`] or to the reason why it is not possible; footer, help and palette show that result, and the key
-//! carries it out.
+//! An action is resolved to an [`Intent`] or to the reason why it is not possible; footer, help and palette show that
+//! result, and the key carries it out.
 
 pub mod attention;
 mod changes;
@@ -28,7 +28,7 @@ use std::collections::BTreeMap;
 
 use pinnace_core::export::FixFormat;
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::Goal;
+use pinnace_core::plan::{Goal, ReplicaTarget};
 use pinnace_core::time::Time;
 
 use self::group_queue::GroupQueue;
@@ -54,6 +54,7 @@ use crate::model::{Focus, Model, permanent_fix};
 use crate::motion::ListState;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, TextDialog};
+use crate::screens::commands::ScalableService;
 use crate::screens::fleet::{FleetState, details, hold_cursor, moved_cursor};
 use crate::screens::{ActionOutcome, Intent, Resolution, Screen};
 
@@ -83,6 +84,44 @@ pub struct State {
     pub attended: BTreeMap<ClusterId, Effect>,
     /// Set if a signal or the loss of the terminal ends the console, and not the operator.
     pub is_terminated: bool,
+}
+
+/// The open dialog; it receives all keys.
+#[derive(Clone, Debug)]
+pub enum Dialog {
+    /// The keys of the current screen.
+    Help(ListState),
+    /// The search over commands and everything in the cluster.
+    Palette(Box<Palette>),
+    /// The list of themes, with the name of the theme to restore on cancel.
+    Themes(PickerState, String),
+    /// The list of actions on a node, with the window's title.
+    NodeActions(PickerState, String),
+    /// The notices of this session.
+    Messages(ListState),
+    /// A text in full, such as the cause of a failure.
+    Detail(TextDialog),
+    /// An input line.
+    FooterInput(FooterInput),
+    /// A question to confirm.
+    Ask(Confirmation),
+    /// The list of images to pin for a service.
+    Images(Box<ImagePicker>),
+    /// The form for a login to a registry.
+    Login(Box<LoginForm>),
+}
+
+impl Dialog {
+    /// Returns the section of the keymap for this dialog.
+    pub fn context(&self) -> KeyContext {
+        match self {
+            Self::Help(_) | Self::Detail(_) => KeyContext::Help,
+            Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) | Self::Images(_) => KeyContext::Palette,
+            Self::Messages(_) => KeyContext::Messages,
+            Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
+            Self::Ask(_) => KeyContext::Ask,
+        }
+    }
 }
 
 impl State {
@@ -151,7 +190,7 @@ pub fn resolve(state: &State, action: Action) -> Resolution {
 }
 
 /// Resolves an action like [`resolve`], for a caller that asks about many.
-pub(crate) fn resolve_for(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
+fn resolve_for(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
     match &state.modal {
         Some(dialog) => dialog::resolve_in_dialog(state, dialog, action),
         None => resolve_on_screen(state, selection, action),
@@ -159,7 +198,7 @@ pub(crate) fn resolve_for(state: &State, selection: &Selection<'_>, action: Acti
 }
 
 /// Resolves an action on the top screen, regardless of an open dialog.
-pub(crate) fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
+fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
     match action {
         _ if !carries_out(state.screen_context(), action) => Err(Unavailable::NotHere),
         Action::Tour if state.model.tour.is_none() => Err(Unavailable::NoTour),
@@ -176,7 +215,7 @@ pub(crate) fn resolve_on_screen(state: &State, selection: &Selection<'_>, action
 }
 
 /// Carries out an action if it is possible now; else shows the reason.
-pub(crate) fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     if moved_cursor::is_for_gone_row(&mut state.model, &mut state.fleet, action) {
         return;
     }
@@ -197,20 +236,14 @@ pub(crate) fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effec
     }
 }
 
-pub(crate) fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
+fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
     match intent {
         Intent::Local(action) if state.modal.is_some() => dialog::run(state, action, effects),
         Intent::Local(action) => run_on_screen(state, action, effects),
         Intent::Console(action) => run_on_console(state, action, effects),
         Intent::Open(destination) => stack::open(state, destination, effects),
         Intent::Plan(goals) => stack::open_plans(state, goals),
-        Intent::Scale(service, target) => match state.screens.last_mut() {
-            Some(OpenScreen::Plan(plan)) => plan.set_replicas(&state.model, service.name, target),
-            _ => {
-                let goal = Goal::Scale { group: service.group, replicas: [(service.name, target)].into() };
-                stack::open_plans(state, vec![(service.cluster, goal)]);
-            }
-        },
+        Intent::Scale(service, target) => scale(state, service, target),
         Intent::Confirm(what) => confirmation::begin(state, what, effects),
         Intent::Order(order) => confirmation::carry_out(state, ActionToConfirm::OperatorCommand(order), effects),
         Intent::Prompt { what, before } => input_line::open(state, what, before),
@@ -226,6 +259,14 @@ pub(crate) fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effec
         }
     }
     state.refocus();
+}
+
+fn scale(state: &mut State, service: ScalableService, target: ReplicaTarget) {
+    if let Some(OpenScreen::Plan(plan)) = state.screens.last_mut() {
+        return plan.set_replicas(&state.model, service.name, target);
+    }
+    let goal = Goal::Scale { group: service.group, replicas: [(service.name, target)].into() };
+    stack::open_plans(state, vec![(service.cluster, goal)]);
 }
 
 fn run_on_screen(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
@@ -293,7 +334,7 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
 }
 
 /// Adds the problem to the details that were just opened: the header names their key for the full text.
-pub(crate) fn add_to_details(state: &mut State) {
+fn add_to_details(state: &mut State) {
     let Some(banner) = problem(&state.model, state.model.active) else { return };
     let Some(Dialog::Detail(detail)) = &mut state.modal else { return };
     let cause = Some(banner.cause).filter(|cause| !banner.text.contains(cause.as_str()));
@@ -312,7 +353,7 @@ fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
 }
 
 /// Ends the console; asks first while a change is running.
-pub(crate) fn quit(state: &mut State, effects: &mut Vec<Effect>) {
+fn quit(state: &mut State, effects: &mut Vec<Effect>) {
     stack::save_drafts(state, effects);
     match changes::at_work_told(state) {
         None => effects.push(Effect::Quit),
@@ -327,7 +368,7 @@ pub(crate) fn quit(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Gives the terminal back to the shell, unless that would stop a change.
-pub(crate) fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
+fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     if changes::at_work_told(state).is_some() {
         let hint = "wait for its end, or open it from its group (`h`) and detach it (`x`)";
         state.model.say(Severity::Warning, "not suspended: the running change would stop with the console", hint);
@@ -337,7 +378,7 @@ pub(crate) fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Copies the permanent fix for the subject of the screen, and shows its notes.
-pub(crate) fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
+fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     match permanent_fix::build(&state.model, &state.selection()) {
         Err(reason) => refuse(state, Action::CopyFix, &reason),
         Ok(fix) => {
@@ -352,44 +393,6 @@ pub(crate) fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
             }
             state.model.say(Severity::Info, format!("sent to the terminal's clipboard: {}", fix.describe()), hint);
             effects.push(copied(&fix.text));
-        }
-    }
-}
-
-/// The open dialog; it receives all keys.
-#[derive(Clone, Debug)]
-pub enum Dialog {
-    /// The keys of the current screen.
-    Help(ListState),
-    /// The search over commands and everything in the cluster.
-    Palette(Box<Palette>),
-    /// The list of themes, with the name of the theme to restore on cancel.
-    Themes(PickerState, String),
-    /// The list of actions on a node, with the window's title.
-    NodeActions(PickerState, String),
-    /// The notices of this session.
-    Messages(ListState),
-    /// A text in full, such as the cause of a failure.
-    Detail(TextDialog),
-    /// An input line.
-    FooterInput(FooterInput),
-    /// A question to confirm.
-    Ask(Confirmation),
-    /// The list of images to pin for a service.
-    Images(Box<ImagePicker>),
-    /// The form for a login to a registry.
-    Login(Box<LoginForm>),
-}
-
-impl Dialog {
-    /// Returns the section of the keymap for this dialog.
-    pub fn context(&self) -> KeyContext {
-        match self {
-            Self::Help(_) | Self::Detail(_) => KeyContext::Help,
-            Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) | Self::Images(_) => KeyContext::Palette,
-            Self::Messages(_) => KeyContext::Messages,
-            Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
-            Self::Ask(_) => KeyContext::Ask,
         }
     }
 }

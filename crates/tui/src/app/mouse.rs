@@ -16,7 +16,7 @@ const DOUBLE: Duration = Duration::from_millis(500);
 const WHEEL: usize = 3;
 
 /// Carries out a use of the mouse.
-pub(crate) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effect>) {
+pub(super) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effect>) {
     state.model.last_key = Some(state.model.now);
     match input {
         MouseInput::Wheel(down) => {

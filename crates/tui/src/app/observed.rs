@@ -11,13 +11,13 @@ use crate::model::clusters::ClusterId;
 use crate::screens::fleet::cluster_lists;
 
 /// Notes that time or the layout changed the order of the rows, or how many lines they have.
-pub(crate) fn outdate_rows(state: &mut State) {
+pub(super) fn outdate_rows(state: &mut State) {
     cluster_lists::outdate_all(&mut state.fleet);
     state.follow_up.rows = true;
 }
 
 /// Applies observations to the world of their cluster.
-pub(crate) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>) {
+pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>) {
     let now = state.model.now;
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let (mut touched, mut is_only_services) = (BTreeSet::new(), true);
@@ -51,7 +51,7 @@ fn is_about_services(seen: &Observation) -> bool {
 }
 
 /// Notes whether a registry answered.
-pub(crate) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Option<&str>) {
+pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Option<&str>) {
     let now = state.model.now;
     if state
         .model
@@ -66,7 +66,7 @@ pub(crate) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Op
 }
 
 /// Notes that a query got no answer.
-pub(crate) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why: String) {
+pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why: String) {
     let now = model.now;
     if let Some(one) = model.clusters.get_mut(cluster) {
         one.facts.fail(want, LookupError::Unreachable(why), now);
@@ -74,7 +74,7 @@ pub(crate) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why
 }
 
 /// Takes the answer to a query.
-pub(crate) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
+pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let reference = match &learned {
         FactUpdate::Image(reference, _) | FactUpdate::ImageInfo(reference, _) => Some(reference.clone()),

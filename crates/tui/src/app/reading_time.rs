@@ -29,7 +29,7 @@ struct ShownSubject {
 
 impl ReadingTime {
     /// Begins the time again for what was not read yet, because a key was pressed.
-    pub(crate) fn note_key(&mut self, now: Time) {
+    pub(super) fn note_key(&mut self, now: Time) {
         let subjects = [&mut self.plan, &mut self.question].into_iter().flatten();
         for subject in subjects.filter(|subject| now.since(subject.since) < LEAST) {
             subject.since = now;
@@ -38,7 +38,7 @@ impl ReadingTime {
 }
 
 /// Notes which plan and which question are on the screen.
-pub(crate) fn after_message(state: &mut State) {
+pub(super) fn after_message(state: &mut State) {
     let question = match &state.modal {
         Some(Dialog::Ask(question)) => Some(format!("{} {}", question.title, question.lines.join(" "))),
         _ => None,

@@ -28,7 +28,7 @@ pub struct RememberedLayout {
 
 impl RememberedLayout {
     /// Returns the present choices.
-    pub(crate) fn of(state: &State) -> Self {
+    pub(super) fn of(state: &State) -> Self {
         Self {
             details: state.model.details,
             nodes_hidden: state.fleet.nodes_hidden,
@@ -83,7 +83,7 @@ impl RememberedLayout {
 }
 
 /// Orders the layout to be saved if it changed.
-pub(crate) fn after_message(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn after_message(state: &mut State, effects: &mut Vec<Effect>) {
     let now = RememberedLayout::of(state);
     if now != state.remembered {
         effects.push(Effect::SaveLayout(now.text()));

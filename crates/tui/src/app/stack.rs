@@ -39,7 +39,7 @@ pub enum OpenScreen {
 }
 
 impl OpenScreen {
-    pub(crate) fn get(&self) -> &dyn Screen {
+    pub(super) fn get(&self) -> &dyn Screen {
         match self {
             Self::Service(screen) => screen,
             Self::Node(screen) => screen,
@@ -53,7 +53,7 @@ impl OpenScreen {
         }
     }
 
-    pub(crate) fn get_mut(&mut self) -> &mut dyn Screen {
+    pub(super) fn get_mut(&mut self) -> &mut dyn Screen {
         match self {
             Self::Service(screen) => screen,
             Self::Node(screen) => screen,
@@ -68,8 +68,40 @@ impl OpenScreen {
     }
 }
 
+/// Lists the actions that only the screen of this context has, without cursor movement.
+const fn own(context: KeyContext) -> &'static [Action] {
+    match context {
+        KeyContext::Fleet => ACTIONS,
+        KeyContext::Service => service::ACTIONS,
+        KeyContext::Node => node::ACTIONS,
+        KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
+        KeyContext::Plan => plan::ACTIONS,
+        KeyContext::Change => change::ACTIONS,
+        KeyContext::History => history::ACTIONS,
+        KeyContext::Candidates => candidates::ACTIONS,
+        KeyContext::Logs => logs::ACTIONS,
+        KeyContext::Image => image_details::ACTIONS,
+        KeyContext::Messages
+        | KeyContext::Help
+        | KeyContext::Ask
+        | KeyContext::FooterInput
+        | KeyContext::Palette
+        | KeyContext::Global => &[],
+    }
+}
+
+/// Lists the actions that the screen of a context carries out, without cursor movement and typing.
+pub fn actions(context: KeyContext) -> impl Iterator<Item = Action> {
+    own(context).iter().chain(EVERYWHERE).copied()
+}
+
+/// Returns whether the screen of a context can carry an action out in any state.
+pub(super) fn carries_out(context: KeyContext, action: Action) -> bool {
+    is_motion(action) || is_typing(action) || actions(context).any(|one| one == action)
+}
+
 /// Opens a screen over the others, unless its subject is gone.
-pub(crate) fn open(state: &mut State, destination: Destination, effects: &mut Vec<Effect>) {
+pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Vec<Effect>) {
     let model = &mut state.model;
     let screen = match destination {
         Destination::Service { cluster, id, name, group } => {
@@ -108,7 +140,7 @@ pub(crate) fn open(state: &mut State, destination: Destination, effects: &mut Ve
 
 /// Opens the plans for the goals of one action, one for each group of a cluster. Plans for the same goals that are on the screen
 /// stay there.
-pub(crate) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
+pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     // A failure stops the changes that follow, so protected clusters are last.
     goals.sort_by_key(|(cluster, _)| state.model.clusters[*cluster].guard);
     if let Some(OpenScreen::Plan(plan)) = state.screens.last()
@@ -122,7 +154,7 @@ pub(crate) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
 }
 
 /// Closes the top screen; the fleet stays.
-pub(crate) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
     save_drafts(state, effects);
     match state.screens.pop() {
         Some(mut screen) => {
@@ -139,14 +171,21 @@ pub(crate) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
+/// Closes all screens over the fleet.
+pub(super) fn leave_all(state: &mut State, effects: &mut Vec<Effect>) {
+    while !state.screens.is_empty() {
+        leave(state, effects);
+    }
+}
+
 /// Makes the cluster of the top screen the active one.
-pub(crate) fn follow_cluster(state: &mut State) {
+pub(super) fn follow_cluster(state: &mut State) {
     let shown = (!state.screens.is_empty()).then(|| state.selection().cluster);
     follow_screen(&mut state.model, &mut state.fleet, shown);
 }
 
 /// Saves the typed text of every pins screen.
-pub(crate) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
     for screen in &mut state.screens {
         if let OpenScreen::Pins(pins) = screen {
             pins.save_draft(effects);
@@ -154,54 +193,15 @@ pub(crate) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Lists the actions that only the screen of this context has, without cursor movement.
-const fn own(context: KeyContext) -> &'static [Action] {
-    match context {
-        KeyContext::Fleet => ACTIONS,
-        KeyContext::Service => service::ACTIONS,
-        KeyContext::Node => node::ACTIONS,
-        KeyContext::Pins | KeyContext::Editor | KeyContext::Complete => pins::ACTIONS,
-        KeyContext::Plan => plan::ACTIONS,
-        KeyContext::Change => change::ACTIONS,
-        KeyContext::History => history::ACTIONS,
-        KeyContext::Candidates => candidates::ACTIONS,
-        KeyContext::Logs => logs::ACTIONS,
-        KeyContext::Image => image_details::ACTIONS,
-        KeyContext::Messages
-        | KeyContext::Help
-        | KeyContext::Ask
-        | KeyContext::FooterInput
-        | KeyContext::Palette
-        | KeyContext::Global => &[],
-    }
-}
-
-/// Lists the actions that the screen of a context carries out, without cursor movement and typing.
-pub fn actions(context: KeyContext) -> impl Iterator<Item = Action> {
-    own(context).iter().chain(EVERYWHERE).copied()
-}
-
-/// Returns whether the screen of a context can carry an action out in any state.
-pub(crate) fn carries_out(context: KeyContext, action: Action) -> bool {
-    is_motion(action) || is_typing(action) || actions(context).any(|one| one == action)
-}
-
 /// Returns whether a filter or a search is set in the top screen: `ClearFilter` removes them first, and then leaves it.
-pub(crate) fn is_narrowed(state: &State) -> bool {
+pub(super) fn is_narrowed(state: &State) -> bool {
     let uses = [FooterInputPurpose::Filter, FooterInputPurpose::LogFilter, FooterInputPurpose::LogSearch];
     !state.screens.is_empty()
         && uses.into_iter().any(|what| state.top().line(what).is_some_and(|text| !text.is_empty()))
 }
 
 /// Returns the action that leaves the top screen, with the key to name: where `ClearFilter` has a key, this one.
-pub(crate) fn way_out(state: &State) -> Action {
+pub(super) fn way_out(state: &State) -> Action {
     let clears = state.model.config.keymap.keys_for(state.context(), Action::ClearFilter).is_some();
     if clears && !state.screens.is_empty() { Action::ClearFilter } else { Action::Back }
-}
-
-/// Closes all screens over the fleet.
-pub(crate) fn leave_all(state: &mut State, effects: &mut Vec<Effect>) {
-    while !state.screens.is_empty() {
-        leave(state, effects);
-    }
 }

@@ -1,4 +1,4 @@
-//! The tour through the demo: the steps that are done, the next step, and the key for it.
+//! The tour through the demo: the steps that are done, the next step with its key, and the three lines that show them.
 //!
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
@@ -19,7 +19,8 @@ use crate::model::tour::TourStep;
 use crate::model::unavailable::Unavailable;
 use crate::screens::fleet::FocusedPane;
 use crate::screens::fleet::rows::FleetRow;
-use crate::screens::pins::{EditedPins, PinsState};
+use crate::screens::pins::PinsState;
+use crate::screens::pins::text::EditedPins;
 use crate::screens::plan::PlanState;
 use crate::screens::service::ServiceTab;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw};
@@ -35,14 +36,14 @@ pub struct TourInstruction {
 }
 
 /// Hides the tour, or shows it again.
-pub(crate) fn toggle(model: &mut Model) {
+pub(super) fn toggle(model: &mut Model) {
     if let Some(tour) = &mut model.tour {
         tour.away = !tour.away;
     }
 }
 
 /// Marks the steps that are done now.
-pub(crate) fn advance(state: &mut State) {
+pub(super) fn advance(state: &mut State) {
     if state.model.tour.is_none() {
         return;
     }

@@ -41,13 +41,13 @@ pub struct DirtyFlags {
     /// Set once any message was taken in.
     is_due: bool,
     /// Set if the fleet's rows are out of date.
-    pub(crate) rows: bool,
+    pub(super) rows: bool,
     /// Set if what is known of the swarm or of images changed.
-    pub(crate) knowledge: bool,
+    pub(super) knowledge: bool,
     /// Set if a message came that is not from the operator.
     news: bool,
     /// Set if the screen of an image may show something else.
-    pub(crate) image: bool,
+    pub(super) image: bool,
     /// Set if something was put off until after the frame that an operator waits for.
     is_put_off: bool,
 }
@@ -112,7 +112,7 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::Log { .. } | Msg::TaskLog { .. } | Msg::LogEnded { .. } | Msg::Files { .. } | Msg::Draft { .. } => {}
         Msg::ChangeStarted { cluster, plan, change } => changes::started(&mut state.model, cluster, &plan, &change),
         Msg::ChangeRefused { cluster, plan, why, hint } => {
-            changes::refused(&mut state.model, cluster, &plan, &why, &hint)
+            changes::refused(&mut state.model, cluster, &plan, &why, &hint);
         }
         Msg::ChangeEnded { cluster, change, text } => changes::finished(state, cluster, &change, &text),
         Msg::ChangeEvent { cluster, change, event } => changes::take(state, cluster, &change, &event, &mut effects),
@@ -245,9 +245,6 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
     }
 }
 
-/// The time for which keys alone lead to no new search: its note has an age.
-const KEPT: Duration = Duration::from_secs(1);
-
 /// The rate of [`Msg::Tick`](crate::Msg::Tick): how often time alone changes the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TickRate {
@@ -292,7 +289,7 @@ pub fn pace(state: &State) -> TickRate {
 }
 
 /// Returns whether a message only edits the text of the pins, so that the thousandth of many costs no more than the first.
-pub(crate) fn is_typed(state: &State, msg: &Msg) -> bool {
+pub(super) fn is_typed(state: &State, msg: &Msg) -> bool {
     let (true, KeyContext::Editor, Msg::Key(key)) = (state.pending.is_empty(), state.context(), msg) else {
         return false;
     };
@@ -327,6 +324,9 @@ fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
     let text = format!("{host} is used as {user} until this console ends");
     state.model.say(Severity::Info, text, "the password is never written to disk");
 }
+
+/// The time for which keys alone lead to no new search: its note has an age.
+const KEPT: Duration = Duration::from_secs(1);
 
 /// Searches for the rollback target of the selected service, unless only keys came since the last search for it.
 fn find_rollback(state: &mut State, has_news: bool) {

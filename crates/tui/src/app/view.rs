@@ -18,7 +18,7 @@ use ratatui::text::Line;
 
 use crate::app::{State, dialog, footer, header, tour};
 use crate::config::{StyleRole, Theme};
-use crate::layout::{FrameLayout, LEAST, rect};
+use crate::layout::{FrameLayout, LEAST};
 use crate::widgets::line_builder;
 use crate::wrap::wrapped;
 
@@ -30,12 +30,12 @@ pub fn view(frame: &mut Frame<'_>, state: &State, theme: &Theme) {
         return too_small(frame, all, theme);
     }
     let FrameLayout { header, banner: _, body, notice, tour, footer } = state.model.frame_layout();
-    header::view(frame, rect(header), state, theme);
-    state.top().draw(frame, rect(body), &state.model, theme);
-    dialog::view(frame, rect(body), state, theme);
-    tour::view(frame, rect(tour), state, theme);
-    footer::notice(frame, rect(notice), &state.model, theme);
-    footer::view(frame, rect(footer), state, theme);
+    header::view(frame, header, state, theme);
+    state.top().draw(frame, body, &state.model, theme);
+    dialog::view(frame, body, state, theme);
+    tour::view(frame, tour, state, theme);
+    footer::notice(frame, notice, &state.model, theme);
+    footer::view(frame, footer, state, theme);
 }
 
 fn too_small(frame: &mut Frame<'_>, all: Rect, theme: &Theme) {

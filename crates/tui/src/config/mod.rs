@@ -9,14 +9,13 @@ mod inheritance;
 mod key;
 mod key_table;
 mod keymap;
-
 mod theme;
 
 pub use crate::action::{Action, KeyContext};
 pub use key::{Key, KeyParseError, KeySequence};
 pub use key_table::KeyTableRow;
 pub use keymap::{Binding, KeyMatch, Keymap};
-pub use pinnace_core::settings::{ConfigWarning, NotificationKind, SourceText};
+pub use pinnace_core::settings::{ConfigWarning, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};
 
 use pinnace_core::contract::Contracts;

@@ -57,7 +57,7 @@ fn put_text(pen: &mut LineBuilder<'_>, input: &FooterInput, theme: &Theme) {
     let end = cursor + under.map_or(0, char::len_utf8);
     // The text is cut wherever its style changes.
     let mut cuts = [0, mistake.start, mistake.end, cursor, end, text.len()];
-    cuts.sort();
+    cuts.sort_unstable();
     for pair in cuts.windows(2).filter(|pair| pair[0] < pair[1]) {
         let part = &text[pair[0]..pair[1]];
         if pair[0] == cursor {

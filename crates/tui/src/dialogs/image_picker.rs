@@ -26,7 +26,7 @@ use crate::widgets::popup::window;
 use crate::widgets::tag_list::CompletionState;
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::view::CompletionLines;
-use crate::widgets::width::{end, middle};
+use crate::wrap::{end, middle};
 use crate::{layout, motion};
 
 /// The list of images to pin for a service, or of tags for several services.
@@ -214,7 +214,7 @@ const WIDEST: usize = 100;
 
 /// Draws the list.
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, picker: &ImagePicker) {
-    let Some(cluster) = model.clusters.get(picker.cluster) else { return };
+    let cluster = &model.clusters[picker.cluster];
     let room = usize::from(area.width).saturating_sub(6).min(WIDEST);
     let list = CompletionLines::fitting(&picker.list, cluster, (model, theme), (room, rows(model)));
     let title = match picker.others.len() {

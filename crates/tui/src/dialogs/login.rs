@@ -15,7 +15,7 @@ use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::Selection;
 use crate::motion;
 use crate::msg::Effect;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
 use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::window;
 use crate::wrap::wrapped;
@@ -171,7 +171,7 @@ pub(crate) fn likely(model: &Model, selection: Selection<'_>, listed: Vec<String
     let selected = image.map(|image| image.text);
     let images = selected.into_iter().chain(listed);
     let hosts: Vec<String> = images.filter_map(|text| ImageRef::parse(&text).ok()).map(|image| image.host).collect();
-    let refused: Vec<String> = model.clusters.get(cluster).map(|one| refused(&one.facts)).unwrap_or_default();
+    let refused = refused(&model.clusters[cluster].facts);
     let both = hosts.iter().find(|host| refused.contains(host));
     let host = both.or(refused.first()).or(hosts.first()).cloned().unwrap_or_default();
     LoginForm::new(cluster, &host)
@@ -210,9 +210,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, for
     }
     let role = if form.wrong.is_some() { StyleRole::Error } else { StyleRole::Dim };
     for (at, text) in kept.iter().enumerate() {
-        let mut pen = LineBuilder::new(theme, usize::from(inner.width));
-        pen.put(role, text);
-        draw(frame, inner, LoginField::ALL.len() + 1 + at, &pen.line());
+        draw(frame, inner, LoginField::ALL.len() + 1 + at, &plain_line(theme, usize::from(inner.width), 0, role, text));
     }
 }
 

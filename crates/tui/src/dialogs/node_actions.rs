@@ -6,15 +6,15 @@ use pinnace_core::swarm::{Availability, Node};
 
 use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;
-use crate::widgets::width::middle;
+use crate::wrap::middle;
 
-/// Returns the list of actions on these nodes, and its title. The cursor is on the action that makes it take tasks again, else on the
-/// first that changes something.
+/// Returns the list of actions on these nodes, and its title. The cursor is on the action that makes it take tasks
+/// again, else on the first that changes something.
 pub(crate) fn list(nodes: &[&Node]) -> (PickerState, String) {
     let item = |action: NodeAction| PickerItem {
         pick: PickerChoice::Nodes(nodes.iter().map(|node| node.id.clone()).collect(), action),
         name: action.label().to_owned(),
-        keys: String::new(),
+
         help: action.help().to_owned(),
         why_not: why_not(nodes, action),
     };

@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::widgets::line_input::{LineInput, typed};
 use crate::widgets::popup::{PICKS, window};
 use crate::wrap::width;
@@ -31,8 +31,7 @@ pub struct PickerItem {
     pub pick: PickerChoice,
     /// The name, as shown.
     pub name: String,
-    /// The keys with the same effect.
-    pub keys: String,
+
     /// A sentence about it; empty for themes.
     pub help: String,
     /// The reason why it is not possible now; none if it is.
@@ -69,7 +68,7 @@ pub fn themes(model: &Model) -> PickerState {
     let items = model.config.themes.iter().map(|theme| PickerItem {
         pick: PickerChoice::Theme(theme.name().to_owned()),
         name: theme.name().to_owned(),
-        keys: String::new(),
+
         help: String::new(),
         why_not: None,
     });
@@ -91,9 +90,9 @@ fn score(fuzzy: &mut Fuzzy, item: &PickerItem) -> Option<(bool, u32)> {
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, title: &str, list: &PickerState) {
     let found = list.matches();
     let names = list.items.iter().map(|item| width(&item.name)).max().unwrap_or(0).max(8) + 2;
-    let keys = list.items.iter().map(|item| width(&item.keys)).max().unwrap_or(0).min(12);
+
     let text = |item: &PickerItem| width(&item.help).max(item.why_not.as_ref().map_or(0, |why| width(why)));
-    let longest = list.items.iter().map(|item| names + keys + 1 + text(item)).max().unwrap_or(20);
+    let longest = list.items.iter().map(|item| names + 1 + text(item)).max().unwrap_or(20);
     let lines = PICKS.min(list.items.len()) + 1;
     let inner = window(frame, area, model, theme, title, (longest.min(110), lines));
     let room = usize::from(inner.width);
@@ -105,7 +104,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         let possible = item.why_not.is_none();
         let mut pen = LineBuilder::new(theme, room);
         pen.column(if possible { StyleRole::Text } else { StyleRole::KeyDim }, &item.name, names);
-        pen.column(if possible { StyleRole::Key } else { StyleRole::KeyDim }, &item.keys, keys).gap(1);
+        pen.put(if possible { StyleRole::Key } else { StyleRole::KeyDim }, " ");
         match &item.why_not {
             Some(why) => pen.put(StyleRole::KeyDim, why),
             None => pen.put(StyleRole::Text, &item.help),
@@ -116,9 +115,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         }
     }
     if found.is_empty() {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.put(StyleRole::Dim, "no match");
-        draw(frame, below, 0, &pen.line());
+        draw(frame, below, 0, &plain_line(theme, room, 0, StyleRole::Dim, "no match"));
     }
 }
 

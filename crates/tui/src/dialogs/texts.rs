@@ -9,19 +9,16 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
-use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::widgets::popup::{note_hidden, popup_page, window};
-use crate::widgets::width::end;
-use crate::wrap::{width, wrapped};
+use crate::wrap::{end, width, wrapped};
 
 pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scroll: ListState) {
     let page = popup_page(model);
     let inner = window(frame, area, model, theme, "messages", (usize::MAX, model.messages.len().clamp(1, page)));
     let room = usize::from(inner.width);
     if model.messages.is_empty() {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.put(StyleRole::Dim, "no messages yet");
-        draw(frame, inner, 0, &pen.line());
+        draw(frame, inner, 0, &plain_line(theme, room, 0, StyleRole::Dim, "no messages yet"));
     }
     for (at, notice) in model.messages.iter().enumerate().skip(scroll.top).take(usize::from(inner.height)) {
         let role = match notice.severity {

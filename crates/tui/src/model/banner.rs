@@ -43,7 +43,7 @@ pub fn banner(model: &Model) -> Option<Banner> {
 /// Returns the most important problem of a cluster: a lost connection, else managers that accept no changes, else an unreadable
 /// journal, else an unreachable registry that services run from, else slow answers.
 pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
-    let cluster = model.clusters.get(cluster)?;
+    let cluster = &model.clusters[cluster];
     if let ConnectionState::Lost { why, hint } = &cluster.world.link {
         let old = match cluster.world.heard {
             Some(at) => format!("data is {} old: ", age(model.now.since(at))),

@@ -223,6 +223,9 @@ impl ClusterState {
     }
 }
 
+/// The age from which a list of tags is loaded again when it is opened.
+const OLD_TAGS: Duration = Duration::from_secs(300);
+
 /// The longest word for a state beside the name of a cluster, in cells.
 const SHORT: usize = 8;
 
@@ -269,9 +272,6 @@ pub(crate) fn unchecked(model: &Model) -> usize {
     };
     one.world.services.values().filter(is_open).count()
 }
-
-/// The age from which a list of tags is loaded again when it is opened.
-const OLD_TAGS: Duration = Duration::from_secs(300);
 
 #[cfg(test)]
 mod tests {

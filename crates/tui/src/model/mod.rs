@@ -26,6 +26,7 @@ use pinnace_core::sanitize::{clean, cut};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::World;
+use ratatui::layout::Rect;
 
 use self::clusters::{ClusterId, ClusterState, Clusters};
 use self::rollback::SelectedRollback;
@@ -33,7 +34,7 @@ use self::tour::Tour;
 use crate::action::KeyContext;
 use crate::config::Config;
 use crate::layout;
-use crate::layout::{DetailsPlace, FrameLayout, ScreenArea, TerminalSize};
+use crate::layout::{DetailsPlace, FrameLayout, TerminalSize};
 
 /// What every screen and dialog may read.
 #[derive(Clone, Debug)]
@@ -132,7 +133,7 @@ impl Model {
     }
 
     /// Returns the area of a screen: between header and banner above, notice and footer below.
-    pub(crate) fn body(&self) -> ScreenArea {
+    pub(crate) fn body(&self) -> Rect {
         self.frame_layout().body
     }
 

@@ -40,8 +40,8 @@ impl WatchedNode {
     }
 }
 
-/// Lists the tasks of the screen's node: those that stop, those that run, with an error first, and the past ones, the newest first. Until all of
-/// them were read, these are the known ones.
+/// Lists the tasks of the screen's node: those that stop, those that run, with an error first, and the past ones, the
+/// newest first. Until all of them were read, these are the known ones.
 pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<&'a Task> {
     let mut tasks: Vec<&Task> = if let Some(tasks) = world.tasks_on_node(&watched.node, watched.opened) {
         tasks.iter().collect()

@@ -13,7 +13,7 @@ use pinnace_core::world::World;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::unavailable::Unavailable;
 
-/// Everything under the cursor of the top screen, from the cluster down to the task.
+/// Everything under the cursor of a screen, from the cluster down to the task.
 #[derive(Clone, Debug)]
 pub struct Selection<'a> {
     /// The id of the cluster.
@@ -108,8 +108,8 @@ impl<'a> Selection<'a> {
     }
 
     /// Adds a service by its id, and by its name if it no longer exists.
-    pub(crate) fn with_service(mut self, one: Option<&ClusterState>, id: &ServiceId, name: &str) -> Self {
-        let service = one.and_then(|one| one.world.services.get(id));
+    pub(crate) fn with_service(mut self, one: &ClusterState, id: &ServiceId, name: &str) -> Self {
+        let service = one.world.services.get(id);
         self.service = Some(SelectedService {
             id: service.map(|service| service.id.clone()),
             name: service.map_or(name, |service| &service.name).to_owned(),
@@ -119,7 +119,7 @@ impl<'a> Selection<'a> {
     }
 
     /// Adds the service of a step, if it has one.
-    pub(crate) fn with_step(self, one: Option<&ClusterState>, step: &Step) -> Self {
+    pub(crate) fn with_step(self, one: &ClusterState, step: &Step) -> Self {
         match step.service() {
             Some(of) => self.with_service(one, of.id, &step.name),
             None => self,

@@ -24,7 +24,7 @@ use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::prompts::{FooterInputPurpose, PinTarget};
 use crate::screens::{Destination, Intent, LogSubject, Resolution};
-use crate::widgets::width::middle;
+use crate::wrap::middle;
 
 /// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
 /// opens that change, whose screen has the same key.
@@ -65,7 +65,7 @@ pub(crate) fn undo_change<'a>(
     let cluster = selection.cluster;
     let change = selection.change.clone().ok_or(Unavailable::NoRow)?;
     let group = selection.group.clone().ok_or(Unavailable::NotHere)?;
-    let world = model.clusters.get(cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let world = &model.clusters[cluster].world;
     let entry = world.history(&group).newest_first().find(|entry| entry.slot.change == change);
     let entry = entry.ok_or(Unavailable::NoRow)?;
     if !entry.slot.labels.state.is_terminal() {
@@ -121,7 +121,7 @@ pub(crate) fn open_logs(model: &Model, selection: &Selection<'_>) -> Resolution 
 
 /// Returns the services whose logs the selection means.
 fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, Unavailable> {
-    let world = model.clusters.get(selection.cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let world = &model.clusters[selection.cluster].world;
     let (name, group) = match (&selection.service, &selection.group, &selection.scope) {
         (None, Some(group), Some(Scope::Group)) if group.kind != GroupKind::Nodes => (group.name.clone(), group),
         _ => {
@@ -221,7 +221,7 @@ pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) ->
 /// Lists the images for the selected service, or for all services of the selected database.
 pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution {
     let cluster = selection.cluster;
-    let world = model.clusters.get(cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let world = &model.clusters[cluster].world;
     if !world.knows_journal() {
         return Err(Unavailable::Reading);
     }
@@ -263,8 +263,8 @@ pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Ac
 
 /// Names the change of nodes that the rollback key undoes: `undo drain wrk-3`.
 pub(crate) fn undone_node_change(model: &Model, selection: &Selection<'_>) -> String {
-    let one = model.clusters.get(selection.cluster);
-    let newest = one.and_then(|one| one.world.history(&GroupKey::nodes()).newest_ended());
+    let one = &model.clusters[selection.cluster];
+    let newest = one.world.history(&GroupKey::nodes()).newest_ended();
     let what = newest.map_or("node change".to_owned(), |entry| TimelineEntry::Change(entry).describe());
     format!("undo {}", middle(&what, if model.size.width < 100 { 14 } else { 30 }))
 }
@@ -278,8 +278,8 @@ pub(crate) fn check_pending(model: &Model, selection: &Selection<'_>) -> Result<
 /// Returns whether the selected service has no other trouble than its place: its node takes no tasks, or no node has room for it.
 /// Another image does not help then.
 pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
-    let world = model.clusters.get(selection.cluster).map(|one| &one.world);
-    let Some(health) = world.zip(selection.service_id().ok()).and_then(|(world, id)| world.health(id)) else {
+    let world = &model.clusters[selection.cluster].world;
+    let Some(health) = selection.service_id().ok().and_then(|id| world.health(id)) else {
         return false;
     };
     let waits = health.waits.as_deref();

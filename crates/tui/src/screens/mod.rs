@@ -1,7 +1,7 @@
 //! The screens, one folder each, and the trait that they implement.
 //!
-//! A screen sees the [`Model`] and its own state: never the stack of screens, a dialog, or another screen. What two of them share is in
-//! the model, in the widgets, or in [`commands`].
+//! A screen sees the [`Model`] and its own state: never the stack of screens, a dialog, or another screen. What two of
+//! them share is in the model, in the widgets, or in [`commands`].
 
 pub(crate) mod candidates;
 pub(crate) mod change;
@@ -49,8 +49,9 @@ pub(crate) trait Screen {
     /// Returns what the cursor is on.
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a>;
 
-    /// Returns what an action means now, or why it is not possible. Only the screen's own actions, those of every screen, and motions come
-    /// here. The footer calls it for each key in each frame, so costly work is left to [`Self::run`].
+    /// Returns what an action means now, or why it is not possible. Only the screen's own actions, those of every
+    /// screen, and motions come here. The footer calls it for each key in each frame, so costly work is left to
+    /// [`Self::run`].
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         resolve_common(model, selection, action)
     }

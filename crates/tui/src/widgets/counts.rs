@@ -2,15 +2,14 @@
 
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::plural;
-use pinnace_core::swarm::{GroupKey, HealthState as Health, NodeState};
+use pinnace_core::swarm::{GroupKey, HealthState, NodeState};
 use pinnace_core::world::ConnectionState;
 
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::unfinished_changes::runs_elsewhere;
-use crate::widgets::width::end;
-use crate::wrap::width;
+use crate::wrap::{end, width};
 
 /// The state of the whole cluster in numbers, the most important first.
 pub(crate) struct ClusterCounts {
@@ -44,16 +43,16 @@ impl ClusterCounts {
     }
 }
 
-/// Counts a cluster's services in trouble, nodes that are down, services that are updating or not known, and unfinished changes. Only a
-/// cluster with none of them is healthy.
+/// Counts a cluster's services in trouble, nodes that are down, services that are updating or not known, and unfinished
+/// changes. Only a cluster with none of them is healthy.
 pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterCounts {
     let world = &model.clusters[cluster].world;
     if !world.is_painted() {
         return ClusterCounts::new(String::new(), StyleRole::Text);
     }
-    let of = |wanted: Health| world.count(wanted);
+    let of = |wanted: HealthState| world.count(wanted);
     let troubled = world.troubled();
-    let all = world.services.len() + of(Health::Missing);
+    let all = world.services.len() + of(HealthState::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
     let (elsewhere, unfinished) = unfinished(model, cluster);
     let services = if short { "" } else { " services" };
@@ -78,9 +77,9 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
             parts.push(format!("{count} {word}"));
         }
     };
-    note(of(Health::Updating), "updating");
-    note(of(Health::Starting), "starting");
-    note(of(Health::Unknown), "not known");
+    note(of(HealthState::Updating), "updating");
+    note(of(HealthState::Starting), "starting");
+    note(of(HealthState::Unknown), "not known");
     let mut counts = match (loud, parts.is_empty()) {
         (true, _) => {
             let brief = if troubled > 0 { format!("{troubled} {verb} attention") } else { String::new() };
@@ -88,7 +87,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
         }
         (false, true) if all == 0 => ClusterCounts::new("no services".to_owned(), StyleRole::Text),
         (false, true) => {
-            let stopped = of(Health::Stopped);
+            let stopped = of(HealthState::Stopped);
             let healthy = format!("{} {} healthy", all - stopped, plural(all - stopped, "service"));
             let text = match (stopped, all - stopped) {
                 (0, _) => healthy,

@@ -4,8 +4,7 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::width;
-use crate::wrap::{width, wrapped};
+use crate::wrap::{middle, width, wrapped};
 
 /// The width of the labels.
 pub(crate) const LABEL: usize = 11;
@@ -52,7 +51,7 @@ impl<'a> DetailLines<'a> {
     pub(crate) fn title(&mut self, name: &str, note: &str) {
         let mut pen = self.pen();
         let most = self.room.saturating_sub(width(note) + 2);
-        pen.put(StyleRole::Title, &width::middle(name, most));
+        pen.put(StyleRole::Title, &middle(name, most));
         pen.until(self.room.saturating_sub(width(note))).put(StyleRole::Dim, note);
         self.push(pen);
     }

@@ -12,8 +12,7 @@ use ratatui::text::{Line, Span};
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::widgets::width::{end, left};
-use crate::wrap::width;
+use crate::wrap::{end, left, width};
 
 /// A line under construction.
 pub struct LineBuilder<'a> {
@@ -76,6 +75,13 @@ impl<'a> LineBuilder<'a> {
     pub fn line(self) -> Line<'static> {
         Line::from(self.spans)
     }
+}
+
+/// Builds a line of `room` cells with one text, after `indent` blanks.
+pub(crate) fn plain_line(theme: &Theme, room: usize, indent: usize, role: StyleRole, text: &str) -> Line<'static> {
+    let mut pen = LineBuilder::new(theme, room);
+    pen.gap(indent).put(role, text);
+    pen.line()
 }
 
 /// Draws a line in a row of an area; nothing is drawn outside of the area or the frame.

@@ -1,6 +1,5 @@
 //! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
 
-use pinnace_core::journal::GroupHistory;
 use pinnace_core::name_list::join_names;
 use pinnace_core::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
 use pinnace_core::plan::plural;
@@ -22,8 +21,8 @@ const NAMED: usize = 4;
 
 /// Builds the lines of the summary, with texts of at most `room` cells.
 pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<SummaryLine> {
-    let world = model.clusters.get(watched.cluster).map(|one| &one.world);
-    let node = world.and_then(|world| world.nodes.get(&watched.node));
+    let world = &model.clusters[watched.cluster].world;
+    let node = world.nodes.get(&watched.node);
     let (Some(node), Some(report)) = (node, &watched.report) else {
         let text = "This node is gone: the swarm no longer lists it.".to_owned();
         return vec![SummaryLine { label: "", parts: vec![(StyleRole::Failing, text)] }];
@@ -36,8 +35,8 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
         let text = format!("{}{message}", condition.describe(model.now));
         summary.put(if at == 0 { "since" } else { "" }, StyleRole::Text, &text);
     }
-    let history = world.map(|world| world.history(&GroupKey::nodes()));
-    if let Some(open) = history.and_then(GroupHistory::unfinished) {
+    let history = world.history(&GroupKey::nodes());
+    if let Some(open) = history.unfinished() {
         let key = model.config.keymap.keys_for(KeyContext::Node, Action::History);
         let key = key.map(|key| format!("; press {key} to open it")).unwrap_or_default();
         summary.put("change", StyleRole::Waiting, &format!("{}{key}", describe(open)));
@@ -54,11 +53,10 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
     }
     if let Some(managers) = &report.managers {
         // Of a single manager this is no trouble of now.
-        let is_only =
-            world.is_some_and(|world| world.nodes.values().filter(|one| one.reachability.is_some()).count() == 1);
+        let is_only = world.nodes.values().filter(|one| one.reachability.is_some()).count() == 1;
         let role = if report.keeps_majority || is_only { StyleRole::Text } else { StyleRole::Failing };
         let lead = if node.state == NodeState::Ready { "if its machine is stopped, " } else { "" };
-        let is_own = world.is_some_and(|world| world.engine.node == node.id);
+        let is_own = world.engine.node == node.id;
         let own = if is_own { "; this console is connected through it" } else { "" };
         summary.put("managers", role, &format!("{lead}{managers}{own}"));
     }
@@ -67,7 +65,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode, room: usize) -> Vec<Su
     {
         let when = if node.state == NodeState::Ready { "" } else { "once it is ready, " };
         // Until the change of nodes has ended, no other can begin.
-        let is_open = history.is_some_and(|history| history.unfinished().is_some());
+        let is_open = history.unfinished().is_some();
         let open = model.config.keymap.keys_for(KeyContext::Node, Action::History).filter(|_| is_open);
         let back = model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
         let text = match open.zip(back) {

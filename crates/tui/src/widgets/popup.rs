@@ -7,9 +7,8 @@ use ratatui::widgets::{Block, Clear, Widget as _};
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight};
+use crate::widgets::line_builder::{ascii, draw, out_of_sight, plain_line};
 use crate::wrap::width;
 
 /// Borders and corners in ASCII.
@@ -34,9 +33,8 @@ pub fn window(
     size: (usize, usize),
 ) -> Rect {
     let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
-    let body = ScreenArea::from(area);
-    let outer = layout::popup(body, cells(size.0).saturating_add(4), cells(size.1).saturating_add(2));
-    boxed(frame, rect(outer), model, theme, title)
+    let outer = layout::popup(area, cells(size.0).saturating_add(4), cells(size.1).saturating_add(2));
+    boxed(frame, outer, model, theme, title)
 }
 
 /// Says on the lower border of a window how many of its lines are out of sight.
@@ -51,9 +49,7 @@ pub(crate) fn note_hidden(
     let border = Rect { y: inner.y + inner.height, height: 1, ..inner };
     let text_start = border.width.saturating_sub(u16::try_from(width(&text) + 2).unwrap_or(u16::MAX));
     let place = Rect { x: border.x + text_start, width: border.width - text_start, ..border };
-    let mut pen = LineBuilder::new(theme, usize::from(place.width));
-    pen.put(StyleRole::Key, &format!(" {text} "));
-    draw(frame, place, 0, &pen.line());
+    draw(frame, place, 0, &plain_line(theme, usize::from(place.width), 0, StyleRole::Key, &format!(" {text} ")));
 }
 
 /// Draws an empty window in this area, and returns the area inside.

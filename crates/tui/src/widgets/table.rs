@@ -4,7 +4,7 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::width::{left, right};
+use crate::wrap::{left, right};
 
 type CellWriter<'a, R> = Box<dyn Fn(&mut LineBuilder<'_>, &R, usize) + 'a>;
 

@@ -13,8 +13,7 @@ use crate::prompts::TextDialog;
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::symbols;
-use crate::widgets::width::middle;
-use crate::wrap::width;
+use crate::wrap::{middle, width};
 
 /// The most earlier tasks of a slot that are listed, if they failed.
 const FAILED: usize = 2;

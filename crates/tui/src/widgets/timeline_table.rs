@@ -11,8 +11,7 @@ use crate::model::{Model, ago};
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::{end, middle};
-use crate::wrap::width;
+use crate::wrap::{end, middle, width};
 
 /// Builds the table of the history, one line each: time, outcome, group, description, operator, reason. The column of the
 /// groups is as wide as the longest name needs; without one it is left out.

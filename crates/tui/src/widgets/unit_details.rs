@@ -10,7 +10,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
-use crate::layout::{DetailsPlace, ScreenArea, rect, take_details};
+use crate::layout::{DetailsPlace, take_details};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::detail_lines::{DetailLines, GAP};
@@ -23,10 +23,10 @@ const FEW: usize = 6;
 
 /// Returns the areas of a group's units, and of the details beside them. The tasks of a drained node need the whole width.
 pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect) {
-    let mut list = ScreenArea::from(area);
+    let mut list = area;
     let place = if group.kind == GroupKind::Nodes { DetailsPlace::Off } else { model.details };
     let details = take_details(model.size, &mut list, place);
-    (rect(list), rect(details))
+    (list, details)
 }
 
 /// Draws the details that `add` writes.
@@ -99,8 +99,8 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, u
 
 /// Adds the tasks of a unit's service as they were last read.
 pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, unit: &Step) {
-    let world = model.clusters.get(cluster).map(|one| &one.world);
-    if let Some((world, service)) = world.and_then(|world| Some((world, world.services.get(unit.service()?.id)?))) {
+    let world = &model.clusters[cluster].world;
+    if let Some(service) = unit.service().and_then(|service| world.services.get(service.id)) {
         add_tasks(page, model, (world, service), 12);
     }
 }

@@ -23,8 +23,7 @@ use crate::screens::change::shown;
 use crate::screens::commands::{self, due_images};
 use crate::screens::{Destination, FooterPlace, Intent};
 use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::widgets::width::middle;
-use crate::wrap::width;
+use crate::wrap::{middle, width};
 
 /// Draws the footer.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
@@ -54,7 +53,7 @@ fn note(pen: &mut LineBuilder<'_>, notice: &Notice) {
 }
 
 /// Draws the last notice on its line above the keys, if it has one: the keys that it names stay visible.
-pub(crate) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &Theme) {
+pub(super) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &Theme) {
     let Some(notice) = model.notice.as_ref().filter(|_| line.height > 0) else { return };
     let mut pen = LineBuilder::new(theme, usize::from(line.width));
     pen.gap(1);
@@ -63,7 +62,7 @@ pub(crate) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &T
 }
 
 /// An entry of the footer.
-pub(crate) struct FooterKey {
+pub(super) struct FooterKey {
     /// The number of blanks before the entry.
     indent: usize,
     action: Action,
@@ -73,6 +72,8 @@ pub(crate) struct FooterKey {
     possible: bool,
     /// True while the place of the key stays empty, because what it confirms was shown just now.
     is_blank: bool,
+    /// True if the key opens an unfinished change.
+    opens_change: bool,
 }
 
 impl FooterKey {
@@ -95,7 +96,7 @@ const BESIDE_TARGET: [Action; 7] =
 const BESIDE_NARROW: usize = 5;
 
 /// The cells before the first key.
-pub(crate) const MARGIN: usize = 1;
+pub(super) const MARGIN: usize = 1;
 
 /// Writes the keys.
 fn keys(pen: &mut LineBuilder<'_>, state: &State, room: usize) {
@@ -112,7 +113,7 @@ fn keys(pen: &mut LineBuilder<'_>, state: &State, room: usize) {
 }
 
 /// Returns the action whose key is shown at this column.
-pub(crate) fn action_at(state: &State, column: usize) -> Option<Action> {
+pub(super) fn action_at(state: &State, column: usize) -> Option<Action> {
     if matches!(state.modal, Some(Dialog::FooterInput(_)))
         || (state.model.notice.is_some() && !state.model.has_notice_line())
     {
@@ -159,6 +160,7 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
                 label: label.to_owned(),
                 possible: true,
                 is_blank: false,
+                opens_change: false,
             });
         }
     }
@@ -189,8 +191,51 @@ fn continuations(state: &State, selection: &Selection<'_>, room: usize) -> Vec<F
     begun.map(key).collect()
 }
 
+/// Makes the entry of a binding, from what its action means now.
+fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, room: usize) -> FooterKey {
+    let action = binding.action;
+    let resolution = resolve_for(state, selection, action);
+    let opens_change = action == Action::History && matches!(resolution, Ok(Intent::Open(Destination::Change { .. })));
+    let label = match (&state.modal, action) {
+        (Some(dialog), _) => dialog_label(state, dialog, action),
+        _ if opens_change => "open the change".to_owned(),
+        _ if let Some(label) = state.top().label(&state.model, selection, action) => label,
+        (_, Action::ToPin) => pin_label(state, selection, room),
+        (_, Action::ScaleUp) if replicas(state, selection) == Some(0) => "start".to_owned(),
+        (_, Action::ScaleDown) if replicas(state, selection) == Some(1) => "stop".to_owned(),
+        _ => action.label().to_owned(),
+    };
+    let is_blank = resolution == Err(Unavailable::ShownJustNow);
+    FooterKey {
+        indent: 0,
+        action,
+        keys: binding.keys.to_string(),
+        label,
+        possible: is_blank || resolution.is_ok(),
+        is_blank,
+        opens_change,
+    }
+}
+
+fn replicas(state: &State, selection: &Selection<'_>) -> Option<u64> {
+    commands::scalable(&state.model, selection).ok().map(|service| service.replicas)
+}
+
+fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
+    let label = match (dialog, action) {
+        (Dialog::Ask(question), Action::Open) => return answer(state, question.what),
+        (Dialog::Ask(_), Action::Back) => "cancel",
+        (Dialog::Images(_) | Dialog::NodeActions(..), Action::Open) => "plan it",
+        (Dialog::Login(_), Action::Open) => "log in",
+        (Dialog::Themes(..), Action::Open) => "use this theme",
+        (Dialog::Palette(_), Action::Open) => "go",
+        _ => action.label(),
+    };
+    label.to_owned()
+}
+
 /// Returns which keys fit, first those that can be pressed now; the help shows the rest.
-pub(crate) fn fitting(wanted: &[FooterKey], mut room: usize) -> Vec<bool> {
+pub(super) fn fitting(wanted: &[FooterKey], mut room: usize) -> Vec<bool> {
     let mut fits = vec![false; wanted.len()];
     for now in [true, false] {
         for (at, one) in wanted.iter().enumerate() {
@@ -283,7 +328,7 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         Action::ScaleUp if shares_entry() => place_scaling(state, &one, wanted),
         Action::ScaleUp if state.context() != KeyContext::Plan => wanted.insert(0, one),
         // First while the group has an unfinished change: nothing else can be done about it.
-        Action::History if one.label == OPENS_CHANGE => wanted.insert(0, one),
+        Action::History if one.opens_change => wanted.insert(0, one),
         // Another image does not help a task that only lacks a node.
         Action::NodeActions | Action::Why if commands::is_misplaced(&state.model, selection) => wanted.insert(0, one),
         // The list to choose from belongs to the target that is proposed.
@@ -322,7 +367,7 @@ fn place_scaling(state: &State, one: &FooterKey, wanted: &mut Vec<FooterKey>) {
 }
 
 /// Names the rollback target in the label of its key, as fully as the keys beside it permit.
-pub(crate) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKey], free: usize, room: usize) {
+pub(super) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKey], free: usize, room: usize) {
     let kept = if room < 100 { &BESIDE_TARGET[..BESIDE_NARROW] } else { &BESIDE_TARGET[..] };
     let beside = |one: &&FooterKey| one.possible && kept.contains(&one.action);
     let beside: usize = wanted.iter().filter(beside).map(FooterKey::cells).sum();
@@ -333,7 +378,7 @@ pub(crate) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKe
 
 /// Returns the label of a rollback to this target in at most `free` cells, if that leaves enough of the image's name. The
 /// name gets shorter first; then the note is left out. A question mark says that it may be the present build.
-pub(crate) fn target_label(target: &RollbackTargetSummary, free: usize, room: usize) -> String {
+pub(super) fn target_label(target: &RollbackTargetSummary, free: usize, room: usize) -> String {
     const LEAST: usize = 12;
     let most = if room < 100 { 14 } else { 30 };
     let digest = target.digest.as_ref().map(|digest| format!(" @{}", &digest[..4])).unwrap_or_default();
@@ -361,7 +406,7 @@ fn answer(state: &State, asked: ActionToConfirm) -> String {
 }
 
 /// Returns the label of the key that undoes drift, with the image that it brings back.
-pub(crate) fn pin_label(state: &State, selection: &Selection<'_>, room: usize) -> String {
+pub(super) fn pin_label(state: &State, selection: &Selection<'_>, room: usize) -> String {
     let due = due_images(&state.model, selection);
     let most = if room < 100 { 14 } else { 24 };
     match due.iter().next() {
@@ -369,48 +414,4 @@ pub(crate) fn pin_label(state: &State, selection: &Selection<'_>, room: usize) -
         Some(_) => format!("to {} pinned images", due.len()),
         None => Action::ToPin.label().to_owned(),
     }
-}
-
-/// The label of the key for the history while it opens an unfinished change.
-const OPENS_CHANGE: &str = "open the change";
-
-/// Makes the entry of a binding, from what its action means now.
-fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, room: usize) -> FooterKey {
-    let action = binding.action;
-    let resolution = resolve_for(state, selection, action);
-    let label = match (&state.modal, action, &resolution) {
-        (Some(dialog), ..) => dialog_label(state, dialog, action),
-        (_, Action::History, Ok(Intent::Open(Destination::Change { .. }))) => OPENS_CHANGE.to_owned(),
-        _ if let Some(label) = state.top().label(&state.model, selection, action) => label,
-        (_, Action::ToPin, _) => pin_label(state, selection, room),
-        (_, Action::ScaleUp, _) if replicas(state, selection) == Some(0) => "start".to_owned(),
-        (_, Action::ScaleDown, _) if replicas(state, selection) == Some(1) => "stop".to_owned(),
-        _ => action.label().to_owned(),
-    };
-    let is_blank = resolution == Err(Unavailable::ShownJustNow);
-    FooterKey {
-        indent: 0,
-        action,
-        keys: binding.keys.to_string(),
-        label,
-        possible: is_blank || resolution.is_ok(),
-        is_blank,
-    }
-}
-
-fn replicas(state: &State, selection: &Selection<'_>) -> Option<u64> {
-    commands::scalable(&state.model, selection).ok().map(|service| service.replicas)
-}
-
-fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
-    let label = match (dialog, action) {
-        (Dialog::Ask(question), Action::Open) => return answer(state, question.what),
-        (Dialog::Ask(_), Action::Back) => "cancel",
-        (Dialog::Images(_) | Dialog::NodeActions(..), Action::Open) => "plan it",
-        (Dialog::Login(_), Action::Open) => "log in",
-        (Dialog::Themes(..), Action::Open) => "use this theme",
-        (Dialog::Palette(_), Action::Open) => "go",
-        _ => action.label(),
-    };
-    label.to_owned()
 }

@@ -9,10 +9,11 @@ use std::iter;
 use pinnace_core::fuzzy::Fuzzy;
 use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::GroupKey;
+use ratatui::layout::Rect;
 
 use crate::action::Action;
 use crate::layout;
-use crate::layout::ScreenArea;
+use crate::layout::Area as _;
 use crate::model::clusters::ClusterId;
 use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::PICKS;
@@ -21,7 +22,7 @@ use crate::widgets::popup::PICKS;
 pub(crate) const WIDEST: usize = 110;
 
 /// Returns the area of the listed entries.
-pub(crate) fn list_area(body: ScreenArea) -> ScreenArea {
+pub(crate) fn list_area(body: Rect) -> Rect {
     let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
     let mut area = layout::popup(body, cells(WIDEST + 4), cells(PICKS + 3));
     // The frame, and the typed text.
@@ -200,7 +201,7 @@ impl Palette {
     }
 
     /// Returns the index of the listed entry at this cell.
-    pub(crate) fn item_at(&self, body: ScreenArea, column: u16, row: u16) -> Option<usize> {
+    pub(crate) fn item_at(&self, body: Rect, column: u16, row: u16) -> Option<usize> {
         let list = list_area(body);
         let top = (self.at + 1).saturating_sub(usize::from(list.height).max(1));
         Some(top + list.line_at(column, row)?).filter(|at| *at < self.found.len())

@@ -18,6 +18,7 @@ use ratatui::layout::Rect;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::config::Theme;
+use crate::layout::Area as _;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
@@ -145,7 +146,7 @@ impl Screen for CandidatesState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
+        let one = &model.clusters[self.cluster];
         let image = |row: &RollbackCandidate| SelectedImage {
             text: row.places.image.clone(),
             service: Some(self.service.clone()),
@@ -218,7 +219,7 @@ impl Screen for CandidatesState {
     }
 
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
-        let Some(one) = model.clusters.get(self.cluster) else { return BTreeSet::new() };
+        let one = &model.clusters[self.cluster];
         let Some(service) = one.world.services.get(&self.service) else { return BTreeSet::new() };
         let mut wants = history::queries(&one.world, &self.group, service, &one.facts);
         let page = page(model);
@@ -241,7 +242,7 @@ impl Screen for CandidatesState {
 
 /// Builds the text with all details of the chosen image.
 fn details(model: &Model, screen: &CandidatesState) -> Option<TextDialog> {
-    let (Some(one), Some(row)) = (model.clusters.get(screen.cluster), screen.choice()) else { return None };
+    let (one, row) = (&model.clusters[screen.cluster], screen.choice()?);
     let [image, more] = about(one, row);
     let when = row.last.map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
     let mut lines = vec![format!("image    {image}"), format!("result   {}", row.fared.describe())];

@@ -18,27 +18,24 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::candidates::{CandidatesState, about, page, pullable};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::left_middle;
-use crate::wrap::{width, wrapped};
+use crate::wrap::{left_middle, width, wrapped};
 
 /// Draws the list, and the details of the chosen image below it.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &CandidatesState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::earlier(body);
-    let Some(one) = model.clusters.get(screen.cluster) else { return };
+    let parts = layout::earlier(area);
+    let one = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
     let table = TableColumns::new(room, columns(one, model, room, &screen.rows));
-    let top = rect(parts.summary);
+    let top = parts.summary;
     draw(frame, top, 0, &summary(one, model, theme, room, screen));
     draw(frame, top, 1, &table.heading(theme));
-    let list = rect(parts.list);
+    let list = parts.list;
     let scroll = screen.scroll(page(model));
     for (at, row) in screen.rows.iter().enumerate().skip(scroll.top).take(usize::from(list.height)) {
         draw(frame, list, at - scroll.top, &table.line(row, theme));
@@ -46,16 +43,14 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             select(frame, list, at - scroll.top, 1, theme, true);
         }
     }
-    let strip = rect(parts.strip);
+    let strip = parts.strip;
     if let Some(row) = screen.choice() {
         let [image, more] = about(one, row);
         let pieces = |text: &str| wrapped(text, room.saturating_sub(2));
         let mut lines: Vec<_> = pieces(&image).into_iter().map(|text| (StyleRole::Text, text)).collect();
         lines.extend(pieces(&more).into_iter().map(|text| (StyleRole::Dim, text)));
         for (at, (role, text)) in lines.iter().enumerate() {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(1).put(*role, text);
-            draw(frame, strip, at + 1, &pen.line());
+            draw(frame, strip, at + 1, &plain_line(theme, room, 1, *role, text));
         }
     }
 }

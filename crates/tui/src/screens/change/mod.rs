@@ -40,44 +40,6 @@ use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDial
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
 
-/// The reason why a rollback would change nothing.
-const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";
-
-/// Checks whether the change on the screen can take an order now.
-fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
-    let seen = shown(model, screen).ok_or(Unavailable::Reading)?;
-    if seen.is_left_open() {
-        return match order {
-            _ if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
-            OperatorCommand::Stop => Err(Unavailable::ForeignChange),
-            _ if seen.plan.is_none() => Err(Unavailable::Reading),
-            _ => Ok(()),
-        };
-    }
-    let stop = match seen.stage {
-        Some(ChangeStage::Claiming | ChangeStage::TakingOver { .. }) => return Err(Unavailable::Starting),
-        Some(ChangeStage::Running { stop, .. }) if seen.progress.ended.is_none() => *stop,
-        Some(ChangeStage::Running { .. } | ChangeStage::Refused { .. } | ChangeStage::Over { .. }) | None => {
-            return Err(Unavailable::Ended);
-        }
-    };
-    let asking = seen.progress.asking.as_ref();
-    match order {
-        OperatorCommand::RollBack if seen.plan.is_some_and(Plan::is_irreversible) => {
-            Err(Unavailable::Obstacle(NO_RETURN.to_owned()))
-        }
-        OperatorCommand::RollBack if asking.is_some() && !seen.edited.is_empty() && !is_offered(order, &seen) => {
-            Err(Unavailable::Obstacle(REPLACED.to_owned()))
-        }
-        OperatorCommand::Stop if asking.is_some() => Err(Unavailable::Asking),
-        OperatorCommand::Stop if stop == StopRequest::Detached => Err(Unavailable::Ended),
-        OperatorCommand::RollBack if asking.is_none() && seen.progress.going_back => Err(Unavailable::RollingBack),
-        OperatorCommand::Stop | OperatorCommand::RollBack => Ok(()),
-        _ if asking.is_some_and(|question| question.choices().contains(&order)) => Ok(()),
-        _ => Err(Unavailable::NotAsking),
-    }
-}
-
 /// The state of the change screen: which change it shows, and the chosen unit.
 #[derive(Clone, Debug)]
 pub struct ChangeScreenState {
@@ -282,7 +244,7 @@ impl Screen for ChangeScreenState {
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let shown = shown(model, self);
-        let one = model.clusters.get(self.cluster);
+        let one = &model.clusters[self.cluster];
         let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
         selection.change = match &self.id {
@@ -450,6 +412,44 @@ impl Screen for ChangeScreenState {
     }
 }
 
+/// The reason why a rollback would change nothing.
+const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";
+
+/// Checks whether the change on the screen can take an order now.
+fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
+    let seen = shown(model, screen).ok_or(Unavailable::Reading)?;
+    if seen.is_left_open() {
+        return match order {
+            _ if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
+            OperatorCommand::Stop => Err(Unavailable::ForeignChange),
+            _ if seen.plan.is_none() => Err(Unavailable::Reading),
+            _ => Ok(()),
+        };
+    }
+    let stop = match seen.stage {
+        Some(ChangeStage::Claiming | ChangeStage::TakingOver { .. }) => return Err(Unavailable::Starting),
+        Some(ChangeStage::Running { stop, .. }) if seen.progress.ended.is_none() => *stop,
+        Some(ChangeStage::Running { .. } | ChangeStage::Refused { .. } | ChangeStage::Over { .. }) | None => {
+            return Err(Unavailable::Ended);
+        }
+    };
+    let asking = seen.progress.asking.as_ref();
+    match order {
+        OperatorCommand::RollBack if seen.plan.is_some_and(Plan::is_irreversible) => {
+            Err(Unavailable::Obstacle(NO_RETURN.to_owned()))
+        }
+        OperatorCommand::RollBack if asking.is_some() && !seen.edited.is_empty() && !is_offered(order, &seen) => {
+            Err(Unavailable::Obstacle(REPLACED.to_owned()))
+        }
+        OperatorCommand::Stop if asking.is_some() => Err(Unavailable::Asking),
+        OperatorCommand::Stop if stop == StopRequest::Detached => Err(Unavailable::Ended),
+        OperatorCommand::RollBack if asking.is_none() && seen.progress.going_back => Err(Unavailable::RollingBack),
+        OperatorCommand::Stop | OperatorCommand::RollBack => Ok(()),
+        _ if asking.is_some_and(|question| question.choices().contains(&order)) => Ok(()),
+        _ => Err(Unavailable::NotAsking),
+    }
+}
+
 /// Returns the question before an order that continues past a failure or takes a change over.
 pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Option<Confirmation> {
     let seen = shown(model, screen)?;
@@ -482,7 +482,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
 
 /// Returns the images that undoing a rollback would bring back, and that failed in their services.
 fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
-    let Some(world) = model.clusters.get(screen.cluster).map(|one| &one.world) else { return BTreeSet::new() };
+    let world = &model.clusters[screen.cluster].world;
     let units = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
     let failed = units.filter(|unit| {
         let service = world.services.get(unit.id);
@@ -508,9 +508,7 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
     // As in its plan: nobody knows which instance is the primary.
     let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
     let mode = ExecutionPolicy { step: roles_unknown, ..default_policy(&screen.group, true) };
-    if let Some(one) = model.clusters.get_mut(screen.cluster) {
-        one.begin(local);
-    }
+    model.clusters[screen.cluster].begin(local);
     effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
 }
 
@@ -541,7 +539,7 @@ fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>
 
 /// Looks a change up: among the changes of this console, else in the journal.
 pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownChange<'a>> {
-    let cluster = model.clusters.get(screen.cluster)?;
+    let cluster = &model.clusters[screen.cluster];
     let (history, offset) = (cluster.world.history(&screen.group), model.offset);
     let entry = match &screen.id {
         ChangeKey::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
@@ -607,7 +605,7 @@ fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Optio
     let seen = shown(model, screen)?;
     let planned = seen.plan?.units.get(unit)?.service()?;
     let began = seen.progress.begun;
-    let world = &model.clusters.get(screen.cluster)?.world;
+    let world = &model.clusters[screen.cluster].world;
     let is_its = |task: &&Task| {
         // A task without an exit code has no container, and so no log.
         task.failed() && task.exit_code.is_some() && task.image == planned.to.image && task.since >= began

@@ -27,22 +27,29 @@ use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::layout::{ScreenArea, rect};
 use crate::model::advance::{ChangeAdvance, WHOLE};
 use crate::model::changes::{ChangeStage, StopRequest, find};
 use crate::model::{Model, unfinished_changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select, window};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
 use crate::widgets::unit_details::{self, parts};
-use crate::widgets::width::middle;
-use crate::wrap::{width, wrapped};
+use crate::wrap::{middle, width, wrapped};
 
 /// Draws the change screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
-        let mut pen = LineBuilder::new(theme, usize::from(area.width).saturating_sub(1));
-        pen.gap(1).put(StyleRole::Dim, "this change is no longer known here");
-        return draw(frame, area, 0, &pen.line());
+        return draw(
+            frame,
+            area,
+            0,
+            &plain_line(
+                theme,
+                usize::from(area.width).saturating_sub(1),
+                1,
+                StyleRole::Dim,
+                "this change is no longer known here",
+            ),
+        );
     };
     let (area, details) = unit_details::parts(area, model, &screen.group);
     let page = ChangeView::new(area, model, theme, screen, &seen);
@@ -86,7 +93,7 @@ impl<'a> ChangeView<'a> {
         seen: &'a ShownChange<'a>,
     ) -> Self {
         let room = usize::from(area.width).saturating_sub(1);
-        Self { model: model, theme, seen, screen, room, tasks: (usize::from(area.height) / 3).max(8) }
+        Self { model, theme, seen, screen, room, tasks: (usize::from(area.height) / 3).max(8) }
     }
 
     fn pen(&self) -> LineBuilder<'a> {
@@ -187,8 +194,8 @@ impl<'a> ChangeView<'a> {
 
     /// Returns the time since the change was requested here, once it is a second or more.
     fn waited(&self) -> String {
-        let one = self.model.clusters.get(self.screen.cluster);
-        let since = one.and_then(|one| find(&one.local_changes, &self.screen.id)).map(|local| local.since);
+        let one = &self.model.clusters[self.screen.cluster];
+        let since = find(&one.local_changes, &self.screen.id).map(|local| local.since);
         let waited = since.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
         waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
     }
@@ -313,15 +320,7 @@ impl<'a> ChangeView<'a> {
             lines,
         );
     }
-}
 
-/// Formats a duration as `MM:SS`, from one hour on as an age.
-pub(crate) fn span(span: Duration) -> String {
-    let seconds = span.as_secs();
-    if seconds < 3600 { format!("{:02}:{:02}", seconds / 60, seconds % 60) } else { age(span) }
-}
-
-impl ChangeView<'_> {
     /// Builds the line that shows how far the change is; `None` unless it runs here and waits for no answer.
     pub(crate) fn bar(&self) -> Option<Line<'static>> {
         let progress = &self.seen.progress;
@@ -346,29 +345,7 @@ impl ChangeView<'_> {
         }
         Some(pen.line())
     }
-}
 
-/// Returns the index of the unit under the cursor, and of the one in this row.
-pub(crate) fn item_at(model: &Model, screen: &ChangeScreenState, body: ScreenArea, row: u16) -> Option<(usize, usize)> {
-    let (area, _) = parts(rect(body), model, &screen.group);
-    let seen = shown(model, screen)?;
-    let page = ChangeView::new(area, model, &model.config.theme, screen, &seen);
-    let list = page.list(area, page.notes().len());
-    let line = list.top + usize::from(row.checked_sub(list.area.y).filter(|row| *row < list.area.height)?);
-    Some((page.focus().unwrap_or(0), list.units.iter().position(|unit| unit.contains(&line))?))
-}
-
-/// The units of a change, laid out in lines.
-pub(crate) struct UnitList {
-    pub area: Rect,
-    pub lines: Vec<Line<'static>>,
-    /// The lines of each unit.
-    pub units: Vec<Range<usize>>,
-    /// The first line shown.
-    pub top: usize,
-}
-
-impl ChangeView<'_> {
     /// Returns the index of the unit whose tasks are listed.
     pub(crate) fn focus(&self) -> Option<usize> {
         self.screen.unit.or(self.seen.focus())
@@ -400,4 +377,30 @@ impl ChangeView<'_> {
         let top = window(&chosen, usize::from(area.height), lines.len());
         UnitList { area, lines, units, top }
     }
+}
+
+/// Formats a duration as `MM:SS`, from one hour on as an age.
+pub(crate) fn span(span: Duration) -> String {
+    let seconds = span.as_secs();
+    if seconds < 3600 { format!("{:02}:{:02}", seconds / 60, seconds % 60) } else { age(span) }
+}
+
+/// Returns the index of the unit under the cursor, and of the one in this row.
+pub(crate) fn item_at(model: &Model, screen: &ChangeScreenState, body: Rect, row: u16) -> Option<(usize, usize)> {
+    let (area, _) = parts(body, model, &screen.group);
+    let seen = shown(model, screen)?;
+    let page = ChangeView::new(area, model, &model.config.theme, screen, &seen);
+    let list = page.list(area, page.notes().len());
+    let line = list.top + usize::from(row.checked_sub(list.area.y).filter(|row| *row < list.area.height)?);
+    Some((page.focus().unwrap_or(0), list.units.iter().position(|unit| unit.contains(&line))?))
+}
+
+/// The units of a change, laid out in lines.
+pub(crate) struct UnitList {
+    pub area: Rect,
+    pub lines: Vec<Line<'static>>,
+    /// The lines of each unit.
+    pub units: Vec<Range<usize>>,
+    /// The first line shown.
+    pub top: usize,
 }

@@ -178,8 +178,8 @@ pub(crate) fn activate(model: &mut Model, fleet: &mut FleetState, cluster: Clust
     model.active = cluster;
 }
 
-/// Makes the cluster that a screen over the fleet shows the active one. Once no screen is open over the fleet, the row is selected again that was
-/// selected before.
+/// Makes the cluster that a screen over the fleet shows the active one. Once no screen is open over the fleet, the row
+/// is selected again that was selected before.
 pub(crate) fn follow_screen(model: &mut Model, fleet: &mut FleetState, shown: Option<ClusterId>) {
     if let Some(cluster) = shown {
         if cluster == model.active {

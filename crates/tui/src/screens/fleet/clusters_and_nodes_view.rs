@@ -15,11 +15,10 @@ use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::screens::fleet::order::NodeOrder;
 use crate::screens::fleet::{FleetState, FocusedPane, marks, marks_view, nodes};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::middle;
-use crate::wrap::width;
+use crate::wrap::{middle, width};
 
 /// The width of the column with the names of nodes, in cells.
 const NAME: usize = 23;
@@ -27,15 +26,12 @@ const NAME: usize = 23;
 /// Draws the left pane: clusters above, nodes below.
 pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let room = usize::from(area.width).saturating_sub(2);
-    let mut at = 0;
     let title = |frame: &mut Frame<'_>, at: usize, text: &str| {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).put(StyleRole::TableHeader, text);
-        draw(frame, area, at, &pen.line());
+        draw(frame, area, at, &plain_line(theme, room, 1, StyleRole::TableHeader, text));
     };
     let list = Rect { width: area.width.saturating_sub(2), ..area };
-    title(frame, at, "CLUSTERS");
-    at += 1;
+    title(frame, 0, "CLUSTERS");
+    let mut at = 1;
     // Many clusters leave half of the pane to the nodes.
     let count = model.clusters.count();
     let page = count.min((usize::from(area.height) / 2).max(1));
@@ -75,9 +71,12 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     let top = if fleet.pane == FocusedPane::Nodes { (fleet.node + 1).saturating_sub(page) } else { 0 };
     for (index, node) in nodes.iter().enumerate().skip(top).take(page) {
         if index + 1 < nodes.len() && index + 1 == top + page {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(3).put(StyleRole::Dim, &format!("… {} more", nodes.len() - index));
-            draw(frame, list, at, &pen.line());
+            draw(
+                frame,
+                list,
+                at,
+                &plain_line(theme, room, 3, StyleRole::Dim, &format!("… {} more", nodes.len() - index)),
+            );
             break;
         }
         draw(frame, list, at, &short_line(node, model, theme, room));

@@ -118,7 +118,8 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
         .collect()
 }
 
-/// Returns the goals for the rollback of the marked services that have a target, or may have one, and says why the others are left out.
+/// Returns the goals for the rollback of the marked services that have a target, or may have one, and says why the
+/// others are left out.
 fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let (mut unknown, mut rolled_back, mut left_out) = (Vec::new(), Vec::new(), BTreeSet::new());
     for ((cluster, group), services) in marks::by_group(model, fleet) {

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::screens::fleet::marks::{MarkCount, MarkedShare};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
 use crate::wrap::width;
 
 /// The width of the title of the services, with a blank after it.
@@ -20,9 +20,7 @@ pub(crate) fn row(frame: &mut Frame<'_>, area: Rect, at: usize, share: MarkedSha
         MarkedShare::Some => StyleRole::Dim,
         MarkedShare::All => StyleRole::Accent,
     };
-    let mut pen = LineBuilder::new(theme, 1);
-    pen.put(role, sign(ascii(model)));
-    draw(frame, Rect { width: 1.min(area.width), ..area }, at, &pen.line());
+    draw(frame, Rect { width: 1.min(area.width), ..area }, at, &plain_line(theme, 1, 0, role, sign(ascii(model))));
 }
 
 /// Returns the sign of a marked row.

@@ -61,46 +61,6 @@ use crate::screens::{
     ActionOutcome, Click, Destination, FooterPlace, Intent, Resolution, Screen, commands, local_if, resolve_common,
 };
 
-/// Returns the neighbour of the present order; after the last the first.
-fn next_order<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
-    let at = all.iter().position(|one| *one == now).unwrap_or(0);
-    all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
-}
-
-/// Sorts the focused pane by the next or the previous column, and says by which.
-pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: bool) {
-    let text = if fleet.pane == FocusedPane::Nodes {
-        fleet.node_order = next_order(NodeOrder::ALL, fleet.node_order, forward);
-        format!("nodes: {}", fleet.node_order.help())
-    } else {
-        let order = next_order(FleetOrder::ALL, fleet.order, forward);
-        return sort_services(model, fleet, order);
-    };
-    say_order(model, fleet, text);
-}
-
-/// Sorts the services, and says how.
-pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: FleetOrder) {
-    fleet.order = order;
-    let groups = if fleet.is_flat(model) { "" } else { "; groups stay together" };
-    say_order(model, fleet, format!("services: {}{groups}", order.help()));
-}
-
-fn say_order(model: &mut Model, fleet: &mut FleetState, text: String) {
-    rebuild(model, fleet);
-    // Not worth a place among the messages.
-    model.notice = Some(Notice { at: model.now, severity: Severity::Info, text, hint: String::new() });
-}
-
-/// Keeps the cursor on its node when the order of the nodes changed.
-pub(crate) fn hold_node(model: &Model, fleet: &mut FleetState) {
-    let nodes = nodes(model, fleet);
-    let held = fleet.node_id.as_ref().and_then(|id| nodes.iter().position(|node| node.id == *id));
-    let at = held.unwrap_or(fleet.node).min(nodes.len().saturating_sub(1));
-    let id = nodes.get(at).map(|node| node.id.clone());
-    (fleet.node, fleet.node_id) = (at, id);
-}
-
 /// A pane of the fleet screen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FocusedPane {
@@ -112,7 +72,6 @@ pub enum FocusedPane {
 
 /// The state of the fleet screen.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a choice or a condition of its own")]
 pub struct FleetState {
     /// The focused pane.
     pub pane: FocusedPane,
@@ -576,6 +535,46 @@ fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     hold_node(model, fleet);
 }
 
+/// Keeps the cursor on its node when the order of the nodes changed.
+pub(crate) fn hold_node(model: &Model, fleet: &mut FleetState) {
+    let nodes = nodes(model, fleet);
+    let held = fleet.node_id.as_ref().and_then(|id| nodes.iter().position(|node| node.id == *id));
+    let at = held.unwrap_or(fleet.node).min(nodes.len().saturating_sub(1));
+    let id = nodes.get(at).map(|node| node.id.clone());
+    (fleet.node, fleet.node_id) = (at, id);
+}
+
+/// Returns the neighbour of the present order; after the last the first.
+fn next_order<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
+    let at = all.iter().position(|one| *one == now).unwrap_or(0);
+    all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
+}
+
+/// Sorts the focused pane by the next or the previous column, and says by which.
+pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: bool) {
+    let text = if fleet.pane == FocusedPane::Nodes {
+        fleet.node_order = next_order(NodeOrder::ALL, fleet.node_order, forward);
+        format!("nodes: {}", fleet.node_order.help())
+    } else {
+        let order = next_order(FleetOrder::ALL, fleet.order, forward);
+        return sort_services(model, fleet, order);
+    };
+    say_order(model, fleet, text);
+}
+
+/// Sorts the services, and says how.
+pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: FleetOrder) {
+    fleet.order = order;
+    let groups = if fleet.is_flat(model) { "" } else { "; groups stay together" };
+    say_order(model, fleet, format!("services: {}{groups}", order.help()));
+}
+
+fn say_order(model: &mut Model, fleet: &mut FleetState, text: String) {
+    rebuild(model, fleet);
+    // Not worth a place among the messages.
+    model.notice = Some(Notice { at: model.now, severity: Severity::Info, text, hint: String::new() });
+}
+
 fn run_on_rows(model: &mut Model, fleet: &mut FleetState, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
     if let Some(place) = moved_by_lines(model, fleet, action) {
         cluster_lists::select(model, fleet, place);
@@ -730,8 +729,8 @@ fn of_details(model: &Model, fleet: &FleetState) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// Returns the newest change of a group with the id of the change whose record is needed and not read yet: the newest one, else that
-/// which set the pins in force.
+/// Returns the newest change of a group with the id of the change whose record is needed and not read yet: the newest
+/// one, else that which set the pins in force.
 fn newest_unread(history: &GroupHistory) -> Option<(&ChangeEntry, ChangeId)> {
     let newest = history.newest()?;
     if newest.record.is_none() && !history.is_gone(newest) {

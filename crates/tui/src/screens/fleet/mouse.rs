@@ -1,6 +1,7 @@
 //! What is under the mouse on the fleet screen.
 
 use crate::action::Action;
+use crate::layout::Area as _;
 use crate::layout::at_line;
 use crate::model::Model;
 use crate::screens::fleet::order::FleetOrder;

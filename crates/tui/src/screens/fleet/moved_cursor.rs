@@ -1,5 +1,5 @@
-//! Keys that were meant for the row under the cursor just before it went: its service was removed, or its group was left out to make
-//! room for trouble. The next row must not be changed in its place.
+//! Keys that were meant for the row under the cursor just before it went: its service was removed, or its group was
+//! left out to make room for trouble. The next row must not be changed in its place.
 
 use std::time::Duration;
 

@@ -73,7 +73,8 @@ impl ServiceLoss {
 }
 
 impl FleetOrder {
-    /// Returns the value of a service or a group. `tasks` should run: the number that does changes too often. With [`Self::Trouble`] all values are equal: those orders are kept.
+    /// Returns the value of a service or a group. `tasks` should run: the number that does changes too often. With
+    /// [`Self::Trouble`] all values are equal: those orders are kept.
     pub(super) fn value(self, name: &str, tasks: u64, image: &str, since: Option<Time>) -> SortValue {
         match self {
             Self::Trouble => (0, String::new()),

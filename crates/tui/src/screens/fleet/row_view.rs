@@ -3,7 +3,7 @@
 use pinnace_core::image::{ImageRef, digest_of, short};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{GroupKind, HealthState, HealthState as Health, NodeState};
+use pinnace_core::swarm::{GroupKind, HealthState, NodeState};
 use pinnace_core::time::{Time, age};
 use pinnace_core::world::{ConnectionState, World};
 use ratatui::text::Line;
@@ -18,11 +18,10 @@ use crate::screens::fleet::FleetState;
 use crate::screens::fleet::order::FleetOrder;
 use crate::screens::fleet::rows::{ClusterRow, FleetRow, GroupRow, RecentServiceChange, ServiceProblem, ServiceRow};
 use crate::widgets::counts::counts;
-use crate::widgets::line_builder::{LineBuilder, ascii};
+use crate::widgets::line_builder::{LineBuilder, ascii, plain_line};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::widgets::width::{end, left_middle, middle, right};
-use crate::wrap::width;
+use crate::wrap::{end, left_middle, middle, right, width};
 
 /// The fleet's table, and the column widths to which rows outside the table align.
 pub(crate) struct FleetColumns<'a> {
@@ -144,9 +143,7 @@ pub(crate) fn lines(
 }
 
 fn plain(text: &str, theme: &Theme, columns: &FleetColumns<'_>, indent: usize) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, columns.room);
-    pen.gap(indent).put(StyleRole::Dim, text);
-    pen.line()
+    plain_line(theme, columns.room, indent, StyleRole::Dim, text)
 }
 
 fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Line<'static> {
@@ -157,7 +154,7 @@ fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_
     let kind = row.group.kind.as_str();
     let most = columns.services.saturating_sub(5 + kind.len() + 3);
     if !row.open {
-        let known = if row.is_old { Health::Unknown } else { row.state };
+        let known = if row.is_old { HealthState::Unknown } else { row.state };
         pen.put(symbols::state_role(known), symbols::state(known, ascii(model))).gap(1);
     }
     let role = if row.open { StyleRole::Title } else { StyleRole::Text };
@@ -218,7 +215,7 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     let role = symbols::state_role(row.state);
     let before = pen.room();
     // Of a cluster that does not answer, the word says what was known last.
-    let known = if row.is_old && word > 0 { Health::Unknown } else { row.state };
+    let known = if row.is_old && word > 0 { HealthState::Unknown } else { row.state };
     pen.gap(if row.nested { LEAD - 2 } else { 3 }).put(symbols::state_role(known), symbols::state(known, ascii)).gap(1);
     if word > 0 {
         pen.column(role, row.state.label(), word);
@@ -235,11 +232,11 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
 
 /// Returns the style of a row's text: dim if the service ended on purpose.
 fn text_role(row: &ServiceRow) -> StyleRole {
-    if matches!(row.state, Health::Finished | Health::Stopped) { StyleRole::Dim } else { StyleRole::Text }
+    if matches!(row.state, HealthState::Finished | HealthState::Stopped) { StyleRole::Dim } else { StyleRole::Text }
 }
 
 fn tasks(row: &ServiceRow) -> String {
-    if row.state == Health::Missing {
+    if row.state == HealthState::Missing {
         return "—".to_owned();
     }
     format!("{}/{}", row.running, row.desired)
@@ -372,7 +369,7 @@ fn problem_parts(
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
     let role = if wrong.waits { StyleRole::Waiting } else { symbols::state_role(row.state) };
-    let lead = if wrong.waits && row.state != Health::Pending { "pending: " } else { "" };
+    let lead = if wrong.waits && row.state != HealthState::Pending { "pending: " } else { "" };
     let age = wrong.at.filter(|_| aged).map(|at| ago_words(model, Some(at))).unwrap_or_default();
     let room = room.saturating_sub(width(&age));
     let is_cut = width(lead) + width(&wrong.text) > room;

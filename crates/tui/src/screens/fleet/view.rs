@@ -16,7 +16,6 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::layout::rect;
 use crate::model::Model;
 use crate::model::clusters::unchecked;
 use crate::screens::fleet::cluster_lists::{self, PlacedRow, rows_on, totals_from};
@@ -25,27 +24,27 @@ use crate::screens::fleet::order::FleetOrder;
 use crate::screens::fleet::row_view::{self, FleetColumns, count_undecided, is_undecided};
 use crate::screens::fleet::rows::list_rows::RowTotals;
 use crate::screens::fleet::{FleetState, FocusedPane, clusters_and_nodes_view, marks, marks_view, parts};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::wrap;
 use crate::wrap::wrapped;
 
 /// Draws the fleet screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let parts = parts(model, fleet);
-    let list = rect(parts.list);
-    details::view(frame, rect(parts.details), model, fleet, theme);
+    let list = parts.list;
+    details::view(frame, parts.details, model, fleet, theme);
     if parts.left.width > 0 {
-        clusters_and_nodes_view::pane(frame, rect(parts.left), model, fleet, theme);
+        clusters_and_nodes_view::pane(frame, parts.left, model, fleet, theme);
     } else if fleet.pane != FocusedPane::Services {
         let whole = Rect { y: area.y, height: list.height + 1, ..list };
         clusters_and_nodes_view::full(frame, whole, model, fleet, theme);
-        return strip::strip(frame, rect(parts.strip), model, fleet, theme);
+        return strip::strip(frame, parts.strip, model, fleet, theme);
     }
-    heading(frame, rect(parts.heading), model, fleet, theme);
+    heading(frame, parts.heading, model, fleet, theme);
     rows(frame, list, model, fleet, theme);
-    strip::strip(frame, rect(parts.strip), model, fleet, theme);
+    strip::strip(frame, parts.strip, model, fleet, theme);
     if parts.nodes.height > 0 {
-        clusters_and_nodes_view::line(frame, rect(parts.nodes), model, fleet, theme);
+        clusters_and_nodes_view::line(frame, parts.nodes, model, fleet, theme);
     }
 }
 
@@ -97,9 +96,12 @@ fn rows(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, th
         }
         let Some(at) = line.checked_sub(fleet.top) else { continue };
         if is_undecided(model, fleet, cluster, one) {
-            let mut pen = LineBuilder::new(theme, 2);
-            pen.gap(1).put(StyleRole::Unknown, "?");
-            draw(frame, Rect { width: area.width.min(2), ..area }, at, &pen.line());
+            draw(
+                frame,
+                Rect { width: area.width.min(2), ..area },
+                at,
+                &plain_line(theme, 2, 1, StyleRole::Unknown, "?"),
+            );
         }
         marks_view::row(frame, area, at, marks::share(model, fleet, cluster, one), (model, theme));
         // Only the first line is highlighted, so that cursor movement does not redraw the detail lines.
@@ -150,9 +152,7 @@ fn empty(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme) {
     } else {
         "no service matches the filter; press esc to show all"
     };
-    let mut pen = LineBuilder::new(theme, usize::from(area.width));
-    pen.gap(3).put(StyleRole::Dim, text);
-    draw(frame, area, 1, &pen.line());
+    draw(frame, area, 1, &plain_line(theme, usize::from(area.width), 3, StyleRole::Dim, text));
 }
 
 /// Says why nothing is known of the swarm, what to do, and that pinnace keeps trying.
@@ -167,9 +167,7 @@ fn never_answered(frame: &mut Frame<'_>, area: Rect, [why, hint]: [&str; 2], the
     let mut at = 1;
     for (role, text) in parts {
         for line in wrapped(text, room) {
-            let mut pen = LineBuilder::new(theme, usize::from(area.width));
-            pen.gap(3).put(role, &line);
-            draw(frame, area, at, &pen.line());
+            draw(frame, area, at, &plain_line(theme, usize::from(area.width), 3, role, &line));
             at += 1;
         }
         at += 1;

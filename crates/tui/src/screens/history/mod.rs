@@ -20,6 +20,7 @@ use crate::action::{Action, KeyContext};
 use crate::clipboard::{copied, copy};
 use crate::config::Theme;
 use crate::filter::TextFilter;
+use crate::layout::Area as _;
 use crate::layout::at_line;
 use crate::model::Model;
 use crate::model::changes::ChangeKey;
@@ -141,7 +142,7 @@ impl HistoryState {
     }
 
     /// Returns the service that an event is about, with the image that the event brought; nothing of a node.
-    fn selection_of_event<'a>(&self, one: Option<&'a ClusterState>, event: &ExternalEvent) -> Selection<'a> {
+    fn selection_of_event<'a>(&self, one: &'a ClusterState, event: &ExternalEvent) -> Selection<'a> {
         let nothing = Selection::new(self.cluster, Unavailable::NoService);
         let Some(EventService { group, id, name, .. }) = event.service() else { return nothing };
         let selection =
@@ -172,8 +173,8 @@ impl HistoryState {
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
     }
 
-    /// Returns the screen that the entry under the cursor opens: an unfinished change, or the service or node of an event if it still
-    /// exists. What another client deployed opens only its details.
+    /// Returns the screen that the entry under the cursor opens: an unfinished change, or the service or node of an
+    /// event if it still exists. What another client deployed opens only its details.
     fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
         let cluster = self.cluster;
         match chosen(model, self)? {
@@ -240,8 +241,8 @@ impl Screen for HistoryState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
-        let items = one.map(|one| self.items(&one.world)).unwrap_or_default();
+        let one = &model.clusters[self.cluster];
+        let items = self.items(&one.world);
         let item = items.get(self.at(&items)).map(|item| item.entry);
         if let Some(TimelineEntry::Event(event)) = item {
             return self.selection_of_event(one, event);
@@ -261,7 +262,7 @@ impl Screen for HistoryState {
         let mut unit = active.first().copied();
         match (&self.span, active.as_slice()) {
             (HistoryScope::Service(group, name), active) => {
-                let service = one.and_then(|one| one.world.service_named(name));
+                let service = one.world.service_named(name);
                 let id = service.map(|service| service.id.clone()).unwrap_or_default();
                 selection = selection.with_service(one, &id, name);
                 selection.group.get_or_insert_with(|| group.clone());
@@ -374,8 +375,7 @@ impl Screen for HistoryState {
         let near = items.iter().skip_while(is_above).take(usize::from(model.size.height));
         let unread = near.filter_map(|item| item.entry.change()).filter(|change| change.record.is_none());
         let records = unread.map(|change| FactQuery::Record(change.slot.change.clone()));
-        let of_events = model.clusters.get(self.cluster).map(|cluster| cluster.recorder.queries());
-        records.chain(of_events.into_iter().flatten().cloned()).collect()
+        records.chain(model.clusters[self.cluster].recorder.queries().iter().cloned()).collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {
@@ -440,7 +440,7 @@ fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<ChangeId
 
 fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
     let list = items(model, screen);
-    let Some(item) = list.get(screen.at(&list)).map(|item| item.entry) else { return None };
+    let item = list.get(screen.at(&list))?.entry;
     let when = item.at().map(|at| format!("when     {} {}", at.date(model.offset), at.clock(model.offset)));
     let Some(entry) = item.change() else {
         let by = if item.by().is_empty() { "not known".to_owned() } else { item.by() };
@@ -500,7 +500,7 @@ fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
 
 /// Lists the changes that pass the filter, newest first: by the leader's clock, within a single group by number.
 pub fn items<'a>(model: &'a Model, screen: &'a HistoryState) -> Vec<HistoryRow<'a>> {
-    model.clusters.get(screen.cluster).map_or_else(Vec::new, |cluster| screen.items(&cluster.world))
+    screen.items(&model.clusters[screen.cluster].world)
 }
 
 /// Returns the change or event under the cursor .

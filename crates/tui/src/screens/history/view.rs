@@ -13,16 +13,14 @@ use ratatui::text::Line;
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::model::timeline::HistoryScope;
 use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::TableColumns;
 use crate::widgets::timeline_table::{table, why_empty};
-use crate::widgets::width::middle;
-use crate::wrap::width;
+use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.
 fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
@@ -51,22 +49,21 @@ fn narrowed_to(span: &HistoryScope) -> Option<&'static str> {
 
 /// Draws the history screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &HistoryState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::titled(body, HISTORY_SUMMARY);
+    let parts = layout::titled(area, HISTORY_SUMMARY);
     let room = usize::from(area.width).saturating_sub(1);
     let list = items(model, screen);
     let longest = list.iter().map(|item| width(&item.entry.group_name())).max().unwrap_or(0);
     let table = table(model, room, Some(longest));
-    let top = rect(parts.summary);
+    let top = parts.summary;
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(1);
-    let world = model.clusters.get(screen.cluster).map(|cluster| &cluster.world);
-    match (list.len(), world) {
-        (0, Some(world)) if screen.filter.is_empty() || !world.knows_journal() => {
+    let world = &model.clusters[screen.cluster].world;
+    match list.len() {
+        0 if screen.filter.is_empty() || !world.knows_journal() => {
             let (role, text) = why_empty(world, &screen.span);
             pen.put(role, text)
         }
-        (0, _) => pen.put(StyleRole::Dim, "nothing matches the filter"),
+        0 => pen.put(StyleRole::Dim, "nothing matches the filter"),
         _ => {
             let order = narrowed_to(&screen.span).map_or(", newest first".to_owned(), |what| format!(" of {what}"));
             pen.put(StyleRole::Dim, &format!("{}{order}", count(&list, &screen.span)))
@@ -83,7 +80,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     }
     draw(frame, top, 0, &pen.line());
     draw(frame, top, 1, &table.heading(theme));
-    let inner = rect(parts.list);
+    let inner = parts.list;
     let page = usize::from(parts.list.height);
     let scroll = screen.scroll(&list, page);
     let mut end = 0_usize;
@@ -141,9 +138,7 @@ fn unread(entry: &ChangeEntry, model: &Model) -> String {
 }
 
 fn note(text: &str, theme: &Theme, room: usize) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(18).put(StyleRole::Dim, text);
-    pen.line()
+    plain_line(theme, room, 18, StyleRole::Dim, text)
 }
 
 fn unit_line(entry: &ChangeEntry, at: usize, unit: &Step, model: &Model, theme: &Theme, room: usize) -> Line<'static> {

@@ -189,7 +189,7 @@ impl Screen for ImageState {
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         let area = layout::titled(model.body(), IMAGE_SUMMARY).list;
         let (page, cells) = (usize::from(area.height), usize::from(area.width).saturating_sub(MARGIN));
-        let Some(one) = model.clusters.get(self.cluster) else { return ActionOutcome::NotMine };
+        let one = &model.clusters[self.cluster];
         match action {
             Action::Copy => {
                 let digest = self.view(one).named().ok().map(|named| named.digest.clone());
@@ -245,7 +245,7 @@ impl Screen for ImageState {
 /// Starts to read the files that are not read yet or failed to be; if there are none, scrolls to the list of files.
 fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut Vec<Effect>) {
     let (now, offset) = (model.now, model.offset);
-    let Some(one) = model.clusters.get(screen.cluster) else { return };
+    let one = &model.clusters[screen.cluster];
     if screen.is_reading() {
         return model.say(Severity::Info, "still reading the files", "");
     }

@@ -6,21 +6,18 @@ use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::screens::image_details::{IMAGE_SUMMARY, ImageDetailRow, ImageState};
 use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::widgets::width::{left_middle, middle};
-use crate::wrap::{MARGIN, width};
+use crate::wrap::{MARGIN, left_middle, middle, width};
 
 /// Draws the details of an image, with its files below.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ImageState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::titled(body, IMAGE_SUMMARY);
+    let parts = layout::titled(area, IMAGE_SUMMARY);
     let room = usize::from(area.width).saturating_sub(1);
     let page = usize::from(parts.list.height);
     let rows = screen.rows(usize::from(area.width).saturating_sub(MARGIN));
-    let files = model.clusters.get(screen.cluster).map(|one| screen.listed(one)).unwrap_or_default();
+    let files = screen.listed(&model.clusters[screen.cluster]);
     let all = rows.len() + files.len();
     let top = screen.top.min(all.saturating_sub(page));
     let mut pen = LineBuilder::new(theme, room);
@@ -28,8 +25,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let most = pen.room().saturating_sub(width(&place) + 3);
     pen.gap(1).put(StyleRole::Code, &middle(&screen.image.text, most));
     pen.until(room.saturating_sub(width(&place))).put(StyleRole::Dim, &place);
-    draw(frame, rect(parts.summary), 0, &pen.line());
-    let list = rect(parts.list);
+    draw(frame, parts.summary, 0, &pen.line());
+    let list = parts.list;
     for at in top..all.min(top + page) {
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1);

@@ -34,6 +34,14 @@ use crate::prompts::FooterInputPurpose;
 use crate::screens::{ActionOutcome, Click, Closed, LogSubject, News, Resolution, Screen, commands, resolve_common};
 use crate::wrap::width;
 
+/// The number of cells that one key scrolls sideways, and the most.
+const SIDEWAYS: usize = 20;
+
+const WIDEST: usize = 8000;
+
+/// How long the answer counts that another task ended last. Later, the operator reads.
+const ASKED: Duration = Duration::from_secs(3);
+
 /// The log of some services, as far as it was received.
 #[derive(Clone, Debug)]
 pub struct LogsState {
@@ -134,14 +142,14 @@ impl LogsState {
         effects: &mut Vec<Effect>,
     ) -> Self {
         let mut lines = LogBuffer::default();
-        let world = model.clusters.get(cluster).map(|one| &one.world);
+        let world = &model.clusters[cluster].world;
         let chosen = task.map(|id| {
-            let tasks = subject.services.iter().flat_map(|service| world.map_or(&[][..], |world| world.tasks(service)));
+            let tasks = subject.services.iter().flat_map(|service| world.tasks(service));
             let chosen = tasks.into_iter().find(|task| task.id == id);
-            world.zip(chosen).map_or(id, |(world, chosen)| lives::telling(world, chosen, model.now).id.clone())
+            chosen.map_or(id, |chosen| lives::telling(world, chosen, model.now).id.clone())
         });
         lines.set_task(chosen);
-        let unreadable = model.clusters.get(cluster).map(|one| unreadable(&one.world, &subject)).unwrap_or_default();
+        let unreadable = unreadable(world, &subject);
         let mut logs = Self {
             cluster,
             log: 0,
@@ -191,13 +199,13 @@ impl Screen for LogsState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
+        let one = &model.clusters[self.cluster];
         let LogSubject { group, services, name, is_group } = &self.subject;
         let selection = Selection::new(self.cluster, Unavailable::NotHere).with_group(group);
         let selection = Selection { task: self.lines.task().map(str::to_owned), ..selection };
         let Some(id) = services.first().filter(|_| !is_group) else { return selection.with_scope(Scope::Group) };
         let selection = selection.with_service(one, id, name);
-        let Some(service) = one.and_then(|one| one.world.services.get(id)) else { return selection };
+        let Some(service) = one.world.services.get(id) else { return selection };
         selection.with_scope(Scope::Service(service.name.clone())).with_image_of(Some(service))
     }
 
@@ -252,10 +260,10 @@ impl Screen for LogsState {
     }
 
     fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
-        let world = model.clusters.get(self.cluster).map(|one| &one.world);
+        let world = &model.clusters[self.cluster].world;
         let label = match action {
             Action::EarlierTask if self.lines.task().is_none() => "task that ended",
-            Action::LaterTask if world.is_none_or(|world| lives::later(world, self).is_none()) => "all tasks",
+            Action::LaterTask if lives::later(world, self).is_none() => "all tasks",
             Action::Follow if self.top.is_none() => "pause",
             _ => return None,
         };
@@ -333,11 +341,11 @@ impl Screen for LogsState {
             Some((parse_since(text, model.now, model.offset)?, text.trim().to_owned()))
         };
         self.since = since;
-        let world = model.clusters.get(self.cluster).map(|one| &one.world);
-        let is_known = |world: &World, id: &str| {
+        let world = &model.clusters[self.cluster].world;
+        let is_known = |id: &str| {
             self.subject.services.iter().any(|service| world.tasks(service).iter().any(|task| task.id == id))
         };
-        self.lines.keep_only(|id| world.is_some_and(|world| !is_known(world, id)));
+        self.lines.keep_only(|id| !is_known(id));
         read(model, self, effects);
         Ok(())
     }
@@ -353,14 +361,6 @@ impl Screen for LogsState {
     }
 }
 
-/// The number of cells that one key scrolls sideways, and the most.
-const SIDEWAYS: usize = 20;
-
-const WIDEST: usize = 8000;
-
-/// How long the answer counts that another task ended last. Later, the operator reads.
-const ASKED: Duration = Duration::from_secs(3);
-
 /// Returns the services whose log driver the engine cannot read.
 fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
     let services = subject.services.iter().filter_map(|id| world.services.get(id));
@@ -371,7 +371,7 @@ fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
     services.filter_map(gap).collect()
 }
 
-/// Reads the log of the top screen from its beginning.
+/// Reads the log from its beginning.
 fn read(model: &mut Model, logs: &mut LogsState, effects: &mut Vec<Effect>) {
     model.logs_read += 1;
     let log = model.logs_read;
@@ -397,12 +397,12 @@ pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
             logs.lines.add(lines, is_past, &mut marks);
         }
     }
-    if let Some(one) = model.clusters.get(logs.cluster).filter(|_| logs.tasks.len() > known) {
-        lives::mark_ended(&one.world, logs);
+    if logs.tasks.len() > known {
+        lives::mark_ended(&model.clusters[logs.cluster].world, logs);
     }
 }
 
-/// Returns the place for the lines of the top screen.
+/// Returns the place for the lines.
 fn page(model: &Model, logs: &LogsState) -> LogPage {
     let body = model.body();
     let rows = usize::from(layout::titled(body, 1 + u16::from(logs.has_notes())).list.height);
@@ -411,7 +411,7 @@ fn page(model: &Model, logs: &LogsState) -> LogPage {
 
 /// Checks whether an action is possible on a log.
 fn check(model: &Model, logs: &LogsState, action: Action) -> Result<(), Unavailable> {
-    let world = model.clusters.get(logs.cluster).map(|one| &one.world).ok_or(Unavailable::Gone)?;
+    let world = &model.clusters[logs.cluster].world;
     let (is_possible, reason) = match action {
         Action::Follow | Action::Copy | Action::SaveLog => {
             (logs.lines.count_shown() > 0, Unavailable::Obstacle("no line is shown".to_owned()))
@@ -456,7 +456,7 @@ fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action:
 /// Shows the earlier or the later task of a slot, from its end.
 fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut Vec<Effect>) {
     let now = model.now;
-    let Some(world) = model.clusters.get(logs.cluster).map(|one| &one.world) else { return };
+    let world = &model.clusters[logs.cluster].world;
     if action == Action::EarlierTask && logs.lines.task().is_none() {
         // Its last lines are here before the swarm is asked again how its tasks are.
         logs.last_chosen = Some(now);
@@ -470,15 +470,14 @@ fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut 
 /// Marks the tasks that ended, and moves from the one that was chosen as the last of them to one that ended after it, once the
 /// swarm says so.
 pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
-    if let Some(one) = model.clusters.get(logs.cluster) {
-        lives::mark_ended(&one.world, logs);
-    }
+    let world = &model.clusters[logs.cluster].world;
+    lives::mark_ended(world, logs);
     let Some(chosen) = logs.last_chosen else { return };
     if model.now.since(chosen) > ASKED {
         logs.last_chosen = None;
         return;
     }
-    let last = model.clusters.get(logs.cluster).and_then(|one| lives::last_ended(&one.world, logs));
+    let last = lives::last_ended(world, logs);
     if let Some(last) = last.filter(|last| logs.lines.task() != Some(&last.id)) {
         let id = last.id.clone();
         logs.lines.set_task(Some(id));

@@ -14,14 +14,12 @@ use ratatui::style::{Modifier, Style};
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::screens::logs::buffer::BufferedLine;
 use crate::screens::logs::scroll::LogRow;
 use crate::screens::logs::{LogsState, TaskLabel, lives};
-use crate::widgets::line_builder::{LineBuilder, draw, select};
-use crate::widgets::width::middle;
-use crate::wrap::front;
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
+use crate::wrap::{front, middle};
 
 /// The most bytes of one cell: a character with its accents.
 const CELL_BYTES: usize = 20;
@@ -32,11 +30,10 @@ const TASKS: [StyleRole; 5] =
 
 /// Draws the screen of logs.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &LogsState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::titled(body, 1 + u16::from(screen.has_notes()));
+    let parts = layout::titled(area, 1 + u16::from(screen.has_notes()));
     let time_cells = screen.time_cells(model.now, model.offset);
-    let view = LogView { model: model, theme, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
-    let (summary, list) = (rect(parts.summary), rect(parts.list));
+    let view = LogView { model, theme, screen, room: usize::from(area.width).saturating_sub(1), time_cells };
+    let (summary, list) = (parts.summary, parts.list);
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
     draw(frame, summary, 0, &view.title(rows.last()).line());
     if let Some(notes) = view.notes() {
@@ -53,9 +50,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         shown = Some(row.0);
     }
     if shown.is_none() {
-        let mut pen = LineBuilder::new(theme, view.room);
-        pen.gap(1).put(StyleRole::Dim, &view.why_empty());
-        draw(frame, list, 0, &pen.line());
+        draw(frame, list, 0, &plain_line(theme, view.room, 1, StyleRole::Dim, &view.why_empty()));
     }
 }
 
@@ -110,14 +105,14 @@ impl<'a> LogView<'a> {
 
     /// Returns whether new lines may be missing because the swarm does not answer.
     fn is_cut_off(&self) -> bool {
-        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
-        world.is_some_and(|world| matches!(world.link, ConnectionState::Lost { .. }))
+        let world = &self.model.clusters[self.screen.cluster].world;
+        matches!(world.link, ConnectionState::Lost { .. })
     }
 
     /// Returns whether only the lines of a task are shown that writes no more.
     fn is_of_ended_task(&self) -> bool {
-        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
-        let task = world.and_then(|world| lives::shown_task(world, self.screen));
+        let world = &self.model.clusters[self.screen.cluster].world;
+        let task = lives::shown_task(world, self.screen);
         self.screen.lines.task().is_some() && task.is_none_or(|task| task.state.is_over())
     }
 
@@ -130,7 +125,7 @@ impl<'a> LogView<'a> {
     /// Describes the task whose lines are shown alone, and how it ended.
     fn task(&self) -> Option<String> {
         let id = self.screen.lines.task()?;
-        let world = &self.model.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters[self.screen.cluster].world;
         let label = self.screen.tasks.get(id).map(|label| label.text.clone());
         let Some(task) = lives::shown_task(world, self.screen) else {
             return Some(format!("task {}, removed", label.unwrap_or_else(|| id.chars().take(8).collect())));

@@ -14,6 +14,7 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::config::Theme;
+use crate::layout::Area as _;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::nodes::{self, WatchedNode};
@@ -50,14 +51,14 @@ impl Screen for NodeScreenState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.watched.cluster);
-        let node = one.and_then(|one| one.world.nodes.get(&self.watched.node)).map(|node| node.id.clone());
+        let one = &model.clusters[self.watched.cluster];
+        let node = one.world.nodes.get(&self.watched.node).map(|node| node.id.clone());
         let nothing =
             Selection { node, rolls_back_nodes: true, ..Selection::new(self.watched.cluster, Unavailable::NoRow) };
-        let tasks = one.map(|one| nodes::watched_tasks(&one.world, &self.watched)).unwrap_or_default();
+        let tasks = nodes::watched_tasks(&one.world, &self.watched);
         let Some(task) = tasks.get(self.scroll.at) else { return nothing };
         let selection = Selection { task: Some(task.id.clone()), ..nothing }.with_service(one, &task.service, "");
-        let Some(service) = one.and_then(|one| one.world.services.get(task.service.as_str())) else { return selection };
+        let Some(service) = one.world.services.get(task.service.as_str()) else { return selection };
         let selection = selection.with_group(&GroupKey::of(service)).with_scope(Scope::Service(service.name.clone()));
         selection.with_image_of(Some(service))
     }

@@ -16,7 +16,6 @@ use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::nodes::{self, WatchedNode};
 use crate::model::{Model, ago, tasks};
 use crate::screens::node::NodeScreenState;
@@ -26,15 +25,14 @@ use crate::widgets::node_summary::{self, lines};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
 use crate::widgets::tasks::{named_task_image, put_error};
-use crate::widgets::width::middle;
+use crate::wrap::middle;
 
 /// Draws the node screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &NodeScreenState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::titled(body, summary_rows(model, &screen.watched, body));
-    let Some(cluster) = model.clusters.get(screen.watched.cluster) else { return };
+    let parts = layout::titled(area, summary_rows(model, &screen.watched, area));
+    let cluster = &model.clusters[screen.watched.cluster];
     let room = usize::from(area.width).saturating_sub(1);
-    let summary = rect(parts.summary);
+    let summary = parts.summary;
     for (at, line) in node_summary::lines(model, &screen.watched, summary_room(model)).iter().enumerate() {
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1).column(StyleRole::Dim, line.label, LABEL);
@@ -43,7 +41,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         }
         draw(frame, summary, at, &pen.line());
     }
-    let list = rect(parts.list);
+    let list = parts.list;
     let table = table(&cluster.world, model, room);
     draw(frame, list, 0, &table.heading(theme));
     let inner = Rect { y: list.y + 1, height: list.height.saturating_sub(1), ..list };
@@ -111,7 +109,7 @@ fn table<'a>(world: &'a World, model: &'a Model, room: usize) -> TableColumns<'a
 const TASKS: u16 = 8;
 
 /// Returns the height of the summary with the blank line below it; the tasks keep some rows.
-pub(crate) fn summary_rows(model: &Model, watched: &WatchedNode, body: ScreenArea) -> u16 {
+pub(crate) fn summary_rows(model: &Model, watched: &WatchedNode, body: Rect) -> u16 {
     let lines = u16::try_from(lines(model, watched, summary_room(model)).len()).unwrap_or(u16::MAX);
     lines.saturating_add(1).min(body.height.saturating_sub(TASKS))
 }

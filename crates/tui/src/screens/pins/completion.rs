@@ -12,7 +12,8 @@ use pinnace_core::registry::tags::TagCandidate;
 use self::token::PinImageValue;
 use crate::action::Action;
 use crate::model::Model;
-use crate::screens::pins::{EditedPins, PinsState, edit};
+use crate::screens::pins::text::EditedPins;
+use crate::screens::pins::{PinsState, edit};
 use crate::widgets::tag_list::covered_services::CoveredServices;
 use crate::widgets::tag_list::{CompletionState, KEYWORD};
 use crate::{layout, motion};
@@ -71,7 +72,7 @@ pub(crate) fn opened(model: &Model, screen: &PinsState) -> Option<CompletionStat
     let text = screen.typed_text()?;
     let spot = under_cursor(text)?;
     let line = text.editor.cursor().0;
-    let cluster = model.clusters.get(screen.cluster)?;
+    let cluster = &model.clusters[screen.cluster];
     let first = CoveredServices::new(cluster, &screen.group, key_of(text, line).as_ref()).repository(&spot.typed());
     Some(CompletionState { first, ..CompletionState::new(line, spot.text()) })
 }
@@ -86,7 +87,7 @@ pub(crate) fn renewed(
 ) -> Option<CompletionState> {
     let text = screen.typed_text()?;
     let spot = under_cursor(text).filter(|_| text.editor.cursor().0 == list.line)?;
-    let cluster = model.clusters.get(screen.cluster)?;
+    let cluster = &model.clusters[screen.cluster];
     let here = CoveredServices::new(cluster, &screen.group, key_of(text, list.line).as_ref());
     let typed = spot.typed();
     let repository = match &typed.tag {
@@ -121,9 +122,8 @@ fn names(image: &TagCandidate, text: &str) -> bool {
 /// types, only the versions and the tags of the first repository.
 pub(crate) fn queries(model: &Model, screen: &PinsState) -> BTreeSet<FactQuery> {
     let Some(text) = screen.typed_text() else { return BTreeSet::new() };
-    let (Some(list), Some(cluster)) = (&screen.complete, model.clusters.get(screen.cluster)) else {
-        return BTreeSet::new();
-    };
+    let Some(list) = &screen.complete else { return BTreeSet::new() };
+    let cluster = &model.clusters[screen.cluster];
     let mut wants = BTreeSet::from([FactQuery::Versions]);
     let quiet = text.edited.is_none();
     let Some(repository) = &list.repository else { return wants };

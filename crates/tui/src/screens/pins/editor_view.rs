@@ -15,10 +15,10 @@ use ratatui::text::{Line, Span};
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::config::{StyleRole, Theme};
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
-use crate::screens::pins::{EditedPins, PinsMode, PinsState, completion};
+use crate::screens::pins::text::EditedPins;
+use crate::screens::pins::{PinsMode, PinsState, completion};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, window};
 use crate::widgets::symbols;
 use crate::widgets::tag_list::view::CompletionLines;
@@ -29,9 +29,9 @@ const GUTTER: usize = 7;
 
 /// Draws the text, scrolled so that the cursor and the findings of its line are visible.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins) {
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
+    let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model: model, theme, screen, text, cluster, room };
+    let view = EditorRenderer { model, theme, screen, text, cluster, room };
     let list = view.completions(area);
     let EditorRows { rows, cursor, top } = view.rows(usize::from(area.height), list.as_ref());
     for (row, (_, line)) in rows.iter().skip(top).take(usize::from(area.height)).enumerate() {
@@ -43,11 +43,10 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
 }
 
 /// Returns the line of the text that is in a row of its area.
-pub(crate) fn line_at(model: &Model, screen: &PinsState, area: ScreenArea, row: usize) -> Option<usize> {
-    let (text, cluster) = (screen.text.as_ref()?, model.clusters.get(screen.cluster)?);
+pub(crate) fn line_at(model: &Model, screen: &PinsState, area: Rect, row: usize) -> Option<usize> {
+    let (text, cluster) = (screen.text.as_ref()?, &model.clusters[screen.cluster]);
     let room = usize::from(area.width).saturating_sub(1);
-    let view = EditorRenderer { model: model, theme: &model.config.theme, screen, text, cluster, room };
-    let area = rect(area);
+    let view = EditorRenderer { model, theme: &model.config.theme, screen, text, cluster, room };
     let all = view.rows(usize::from(area.height), view.completions(area).as_ref());
     all.rows.get(all.top + row).map(|(line, _)| *line)
 }

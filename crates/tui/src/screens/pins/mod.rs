@@ -4,35 +4,33 @@ pub(crate) mod completion;
 pub mod editor;
 mod editor_view;
 mod registry_facts;
-mod text_check;
+pub mod text;
 mod view;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::check::SpannedFinding;
 use pinnace_core::finding::Severity;
 use pinnace_core::id::ServiceId;
-use pinnace_core::image::ImageRef;
 use pinnace_core::pins;
-use pinnace_core::pins::{ImageOrigin, MANIFEST, PinDoc, PinScope, effective as core_effective};
+use pinnace_core::pins::{MANIFEST, PinScope};
 use pinnace_core::plan::{Goal, Scope, plural};
-use pinnace_core::registry::{Fact, FactQuery, ResolvedImage};
+use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::size::size;
-use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
+use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use self::completion::{on_cursor_line, select_tag, under_cursor};
 use self::editor::Editor;
-use self::text_check::{ParsedText, PinsPreview};
+use self::text::EditedPins;
 use self::view::images_length;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::config::Theme;
-use crate::layout::ScreenArea;
+use crate::layout::Area as _;
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::selection::{FixSource, PinDocRevision, SelectedImage, Selection};
@@ -96,221 +94,6 @@ pub enum PinsPane {
     Text,
     /// The effective image of each service.
     Images,
-}
-
-/// The edited text, with everything derived from it.
-#[derive(Clone, Debug)]
-pub struct EditedPins {
-    /// The text with its cursor and undo history.
-    pub editor: Editor,
-    /// The text before any edit: the document in force, or the template.
-    pub start: String,
-    /// The pins in force now; a change can replace them while the text is open.
-    pub in_force: PinDoc,
-    /// The text of the pins in force; `None` if there are none.
-    pub(crate) in_force_text: Option<String>,
-    /// The save time of the draft with which the text was opened. Outer `None`: opened
-    /// without a draft; inner `None`: the time is unknown.
-    pub from_draft: Option<Option<Time>>,
-    /// The text last saved as a draft; `None` if no draft is saved.
-    pub saved: Option<String>,
-    /// The time of the last edit; `None` once [`QUIET`] has passed since.
-    pub edited: Option<Time>,
-    /// The text, parsed.
-    pub doc: PinDoc,
-    /// The parsed text, with the places of its lines and pins.
-    pub(crate) parsed: ParsedText,
-    /// The findings, in the order of the text.
-    pub placed: Vec<SpannedFinding>,
-    /// What is derived from the parsed text and what was known then; `None` before the first check.
-    pub(crate) judged: Option<PinsPreview>,
-    /// Set if what is known changed since the last check.
-    pub(crate) has_news: bool,
-    /// The number of checks so far.
-    pub(crate) checks: usize,
-}
-
-impl EditedPins {
-    /// Opens the saved draft if it differs from the text before any edit: the document in force, or the template.
-    pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
-        let start = Editor::new(unedited).text();
-        let doc = in_force.map(pins::read).unwrap_or_default();
-        let (saved, at) = match draft {
-            SavedDraft::Text(stored, at) => (Some(pins::restore_draft(stored, &doc)), *at),
-            _ => (None, None),
-        };
-        let (text, from_draft) = match &saved {
-            Some(text) if !Editor::new(text).is(&start) => (text.clone(), Some(at)),
-            _ => (start.clone(), None),
-        };
-        let mut opened = Self {
-            editor: Editor::new(&text),
-            start,
-            in_force: doc,
-            in_force_text: in_force.map(str::to_owned),
-            from_draft,
-            saved,
-            edited: None,
-            doc: PinDoc::default(),
-            parsed: ParsedText::default(),
-            placed: Vec::new(),
-            judged: None,
-            has_news: false,
-            checks: 0,
-        };
-        opened.parse();
-        opened
-    }
-
-    /// Follows a change of the pins in force; returns whether they mean something else now.
-    pub(crate) fn follow(&mut self, in_force: Option<&str>) -> bool {
-        if self.in_force_text.as_deref() == in_force {
-            return false;
-        }
-        let doc = in_force.map(pins::read).unwrap_or_default();
-        self.in_force_text = in_force.map(str::to_owned);
-        self.has_news = true;
-        let is_new = !self.in_force.means_as(&doc);
-        if self.is_edited() {
-            self.editor.replace_around_cursor(&pins::rebase_draft(&self.editor.text(), &self.in_force, &doc));
-        }
-        self.in_force = doc;
-        is_new
-    }
-
-    /// Returns whether the text differs from the document in force or the template.
-    pub(crate) fn is_edited(&self) -> bool {
-        !self.editor.is(&self.start)
-    }
-
-    /// Counts the findings of a severity.
-    pub fn count(&self, severity: Severity) -> usize {
-        self.placed.iter().filter(|placed| placed.finding.severity == severity).count()
-    }
-
-    /// Moves the cursor to the first of these pins that the text has, else to the place where it would be written.
-    pub(crate) fn go_to(&mut self, keys: &[PinScope]) {
-        let found = keys.iter().find_map(|key| self.doc.place.get(key).map(|at| (at.clone(), false)));
-        let header = || keys.iter().find_map(|key| self.doc.headers.get(key).map(|at| (at.clone(), true)));
-        let Some((at, is_header)) = found.or_else(header) else { return };
-        let line = self.line_of(at.start);
-        let start = self.bytes_of(line).start;
-        let next = self.editor.lines().get(line + 1);
-        if is_header {
-            // The template has a commented image below the header: without its `#` it becomes a pin.
-            let below = usize::from(next.is_some_and(|next| next.starts_with("# image")));
-            let end = self.editor.lines().get(line).map_or(0, |line| line.chars().count());
-            self.editor.jump(line + below, if below == 1 { 0 } else { end });
-        } else {
-            // The cursor goes to the end of the tag: a digest after it belongs to the image that is to be replaced.
-            let value = self.parsed.text().get(start..at.end.saturating_sub(1)).unwrap_or_default();
-            let column = value.split('@').next().unwrap_or_default().chars().count();
-            self.editor.jump(line, column);
-        }
-    }
-}
-
-/// The effective image of a service, and the pin that sets it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EffectiveImageRow {
-    /// The member of the group: a db node, or the service itself.
-    pub name: String,
-    /// The host names of the nodes that run the service, separated by commas.
-    pub host: String,
-    /// The image in the service's spec now.
-    pub now: String,
-    /// The image set by a pin or the version manifest; `None` without one: the service keeps its image.
-    pub pinned: Option<String>,
-    /// The origin of the image, in words.
-    pub origin: String,
-    /// The pins that a more specific pin overrides: the origin and image of each.
-    pub shadowed: Vec<(String, String)>,
-    /// True if the edited pin differs from the one in force.
-    pub edited: bool,
-    /// The check result of the image.
-    pub verdict: PinnedImageStatus,
-}
-
-/// The check result of an image, shown as a sign.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PinnedImageStatus {
-    /// An image without a pin, which is not checked.
-    Unpinned,
-    /// A check whose look-up is pending.
-    Asked,
-    /// The image that runs already.
-    Running,
-    /// Another image, without an error.
-    Usable,
-    /// An image with an error.
-    Failed,
-}
-
-/// Returns the effective image of each service of the group.
-pub(crate) fn effective(cluster: &ClusterState, group: &GroupKey, text: &EditedPins) -> Vec<EffectiveImageRow> {
-    let world = &cluster.world;
-    let errors = text.placed.iter().filter(|placed| placed.finding.severity == Severity::Error);
-    let failed: BTreeSet<&str> = errors.flat_map(|placed| &placed.finding.services).map(String::as_str).collect();
-    let one = |service: &pinnace_core::swarm::Service| {
-        let covering = text.doc.covering(group, service);
-        let wished = core_effective(group, &text.doc, &text.in_force, service, world, &cluster.facts);
-        let before = text.in_force.effective(group, service).map(|(_, image)| image);
-        let told = |key: &PinScope| origin(key, group);
-        let bad = failed.contains(service.name.as_str());
-        let image = wished.image.clone().filter(|_| wished.origin != ImageOrigin::Runs);
-        let fact = image.as_deref().and_then(|text| ImageRef::parse(text).ok());
-        let fact = fact.map(|image| cluster.facts.image(&image.text));
-        EffectiveImageRow {
-            name: clean(&member_of(service)),
-            host: clean(&world.hosts(service).join(", ")),
-            now: clean(service.image()),
-            pinned: image.as_deref().map(clean),
-            origin: match &wished.origin {
-                ImageOrigin::Pin(key) => told(key),
-                ImageOrigin::Manifest(key) => format!("{}: manifest {}", told(key), version(&wished)),
-                ImageOrigin::FallBack => format!("no pin: falls back to manifest {}", version(&wished)),
-                ImageOrigin::Runs => "no pin".to_owned(),
-            },
-            shadowed: covering.iter().skip(1).map(|(key, image)| (told(key), clean(image))).collect(),
-            edited: covering.first().map(|(_, image)| *image) != before,
-            verdict: match fact {
-                _ if bad => PinnedImageStatus::Failed,
-                _ if wished.asking => PinnedImageStatus::Asked,
-                None => PinnedImageStatus::Unpinned,
-                Some(Fact::Unknown | Fact::Pending) => PinnedImageStatus::Asked,
-                Some(fact) if image.is_some_and(|image| is_same(&image, service.image(), fact)) => {
-                    PinnedImageStatus::Running
-                }
-                Some(_) => PinnedImageStatus::Usable,
-            },
-        }
-    };
-    world.members(group).map(one).collect()
-}
-
-/// Returns the version of a manifest's image for the column; else the problem, or that it is being asked for.
-fn version(wished: &pinnace_core::pins::EffectiveImage) -> String {
-    let version = wished.version.as_deref().or(wished.problem.as_deref()).unwrap_or("not known yet");
-    clean(version)
-}
-
-/// Returns whether a pin names the running image: by the same text, or by the same digest.
-fn is_same(pinned: &str, now: &str, fact: &Fact<ResolvedImage>) -> bool {
-    let Ok(image) = ImageRef::parse(pinned) else { return false };
-    let digest = image.digest.clone().or_else(|| fact.known().map(|fact| fact.digest.clone()));
-    image.text == now || digest.is_some_and(|digest| image.pinned(&digest) == now)
-}
-
-/// Describes the place of a pin in the document, in a few words.
-pub fn origin(key: &PinScope, group: &GroupKey) -> String {
-    match (key, group.kind) {
-        (PinScope::Group, GroupKind::Database) => "database pin".to_owned(),
-        (PinScope::Group, GroupKind::Stack) => "stack pin".to_owned(),
-        (PinScope::Group, GroupKind::Service | GroupKind::Nodes) | (PinScope::Service(_), _) => {
-            "service pin".to_owned()
-        }
-        (PinScope::Member(name), _) => format!("pin {}", clean(name)),
-    }
 }
 
 /// The actions that only this screen has, without cursor movement.
@@ -380,6 +163,10 @@ const WITHOUT_TEXT: [Action; 11] = [
     Action::CopyFix,
 ];
 
+/// The largest text of pins that can be typed or pasted, in bytes. The journal keeps it twice in one config of the swarm,
+/// which holds at most 1,023,999 bytes (observed on Docker Engine 20.10 and 28.5).
+const LARGEST: usize = 400_000;
+
 impl Screen for PinsState {
     fn context(&self) -> KeyContext {
         match (self.mode, &self.complete) {
@@ -394,12 +181,12 @@ impl Screen for PinsState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
+        let one = &model.clusters[self.cluster];
         let missing = if self.text.is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
         let fix = self.text.as_ref().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
         let selection = Selection { fix: fix.ok_or(Unavailable::Reading), ..selection };
-        let (Some(one), Some(text)) = (one, &self.text) else { return selection };
+        let Some(text) = &self.text else { return selection };
         let key = text.pin_at(text.editor.cursor().0);
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
         let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
@@ -408,14 +195,14 @@ impl Screen for PinsState {
         let service =
             opened_for.or_else(checked).or_else(|| key.and_then(|_| one.world.members(&self.group).find(covers)));
         let selection = match service {
-            Some(service) => selection.with_service(Some(one), &service.id, &service.name),
+            Some(service) => selection.with_service(one, &service.id, &service.name),
             None => selection,
         };
         let service = service.or_else(|| one.world.members(&self.group).next());
         let pinned = key.and_then(|key| text.doc.pins.get(key)).filter(|image| *image != MANIFEST).cloned();
         let wished = || {
             let service = service?;
-            let wished = core_effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
+            let wished = pins::effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
             Some(wished.image.unwrap_or_else(|| service.image().to_owned()))
         };
         let image = pinned.or_else(wished).map(|image| SelectedImage {
@@ -573,10 +360,6 @@ impl Screen for PinsState {
     }
 }
 
-/// The largest text of pins that can be typed or pasted, in bytes. The journal keeps it twice in one config of the swarm,
-/// which holds at most 1,023,999 bytes (observed on Docker Engine 20.10 and 28.5).
-const LARGEST: usize = 400_000;
-
 /// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
 fn follow(screen: &mut PinsState, cluster: &ClusterState) {
     let world = &cluster.world;
@@ -627,16 +410,14 @@ fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Changes the text that takes typed input; returns false if none does.
-pub(crate) fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) -> bool {
-    let now = model.now;
-    let Some(text) = screen.text.as_mut().filter(|_| screen.mode == PinsMode::Editing) else { return false };
+/// Changes the text, if it takes typed input.
+pub(crate) fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) {
+    let Some(text) = screen.text.as_mut().filter(|_| screen.mode == PinsMode::Editing) else { return };
     let before = text.editor.edits();
     change(&mut text.editor);
     if text.editor.edits() != before {
-        text.edited = Some(now);
+        text.edited = Some(model.now);
     }
-    true
 }
 
 /// Inserts a typed character, if a text takes input and has room.
@@ -657,19 +438,22 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
     false
 }
 
-/// Inserts a pasted text; returns false if no text takes input.
+/// Inserts a pasted text, if the text takes input.
 ///
 /// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected: it is no pin
 /// document, and it may contain passwords, which a draft would store on disk.
-pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) -> bool {
+pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     if screen.typed_text().is_none() {
-        return false;
+        return;
     }
     if !pins::is_json(pasted) {
         // Half of a document would be another one: all of it is inserted, or nothing.
-        return !has_room(model, screen, pasted.len()) || edit(model, screen, |editor| editor.paste(pasted));
+        if has_room(model, screen, pasted.len()) {
+            edit(model, screen, |editor| editor.paste(pasted));
+        }
+        return;
     }
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return false };
+    let cluster = &model.clusters[screen.cluster];
     match pins::import(pasted, &screen.group, &cluster.world) {
         Err(error) => model.say(Severity::Warning, format!("not pasted: {error}"), error.hint()),
         Ok(taken) if taken.text.len() > LARGEST => {
@@ -689,11 +473,10 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) -> 
             model.say(Severity::Info, taken.told, format!("press ctrl-z to undo it{more}"));
         }
     }
-    true
 }
 
 /// Returns the height of a list with a heading in this area.
-fn below_heading(area: ScreenArea) -> usize {
+fn below_heading(area: Rect) -> usize {
     usize::from(area.height.saturating_sub(1))
 }
 
@@ -752,7 +535,7 @@ fn keys_of(cluster: &ClusterState, screen: &PinsState) -> Vec<PinScope> {
 
 /// Returns the queries for what must be known to open or check the pins; none during the pause after an edit.
 pub(crate) fn needed(model: &Model, screen: &PinsState) -> BTreeSet<FactQuery> {
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return BTreeSet::new() };
+    let cluster = &model.clusters[screen.cluster];
     if !cluster.world.knows_journal() {
         return BTreeSet::from([FactQuery::Journal]);
     }

@@ -11,7 +11,8 @@ use pinnace_core::swarm::Service;
 use pinnace_core::time::{Time, age};
 
 use crate::model::clusters::ClusterState;
-use crate::screens::pins::{EditedPins, PinsState};
+use crate::screens::pins::PinsState;
+use crate::screens::pins::text::EditedPins;
 
 /// Summarizes what is known about each pinned image; returns pairs of image and summary.
 pub(crate) fn summaries<'a>(

@@ -10,22 +10,18 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
-use crate::screens::pins::{
-    EditedPins, EffectiveImageRow, PinnedImageStatus, PinsMode, PinsPane, PinsState, editor_view, registry_facts,
-};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw};
-use crate::widgets::width::middle;
+use crate::screens::pins::text::{EditedPins, EffectiveImageRow, PinnedImageStatus};
+use crate::screens::pins::{PinsMode, PinsPane, PinsState, editor_view, registry_facts};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
 use crate::widgets::{finding, symbols};
-use crate::wrap::{width, wrapped};
+use crate::wrap::{middle, width, wrapped};
 
 /// Draws the pins screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::pins(model.size, body);
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
+    let parts = layout::pins(model.size, area);
+    let cluster = &model.clusters[screen.cluster];
     let Some(text) = &screen.text else {
         let mut pen = LineBuilder::new(theme, usize::from(area.width));
         let what = if cluster.world.knows_journal() { "the pins in force" } else { "the journal" };
@@ -35,17 +31,17 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             }
             None => pen.gap(1).put(StyleRole::Dim, &format!("reading {what} …")),
         };
-        return draw(frame, rect(parts.title), 0, &pen.line());
+        return draw(frame, parts.title, 0, &pen.line());
     };
-    draw(frame, rect(parts.title), 0, &title(model, theme, screen, text, usize::from(area.width)));
-    let side = rect(parts.images);
+    draw(frame, parts.title, 0, &title(model, theme, screen, text, usize::from(area.width)));
+    let side = parts.images;
     if parts.is_both() {
-        editor_view::view(frame, rect(parts.text), model, theme, screen, text);
+        editor_view::view(frame, parts.text, model, theme, screen, text);
         images(frame, side, cluster, model, theme, screen, text);
     } else if screen.pane == PinsPane::Images {
-        images(frame, rect(parts.text), cluster, model, theme, screen, text);
+        images(frame, parts.text, cluster, model, theme, screen, text);
     } else {
-        editor_view::view(frame, rect(parts.text), model, theme, screen, text);
+        editor_view::view(frame, parts.text, model, theme, screen, text);
         draw(frame, side, 0, &in_short(model, theme, screen, text, usize::from(area.width)));
     }
 }
@@ -133,8 +129,9 @@ fn images(
 const HEADING: &str = "EFFECTIVE IMAGES";
 
 /// Returns the number of lines below the heading of the effective images in this area.
-pub(crate) fn images_length(model: &Model, screen: &PinsState, area: ScreenArea) -> usize {
-    let (Some(cluster), Some(text)) = (model.clusters.get(screen.cluster), &screen.text) else { return 0 };
+pub(crate) fn images_length(model: &Model, screen: &PinsState, area: Rect) -> usize {
+    let Some(text) = &screen.text else { return 0 };
+    let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(2);
     image_lines(cluster, model, &model.config.theme, screen, text, (room, usize::MAX)).len()
 }
@@ -160,9 +157,7 @@ fn image_lines(
         registry(cluster, model, theme, screen, text, (room, end), &mut lines);
     }
     if lines.len() < end && !judged.running.is_empty() {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).put(StyleRole::TableHeader, "IMAGES IN THE SPECS");
-        lines.extend([Line::default(), pen.line()]);
+        lines.extend([Line::default(), plain_line(theme, room, 1, StyleRole::TableHeader, "IMAGES IN THE SPECS")]);
     }
     for finding in &judged.running {
         if lines.len() >= end {
@@ -186,20 +181,14 @@ fn registry(
     let mut heading = true;
     for (image, told) in registry_facts::summaries(cluster, screen, text, model.now) {
         if std::mem::take(&mut heading) {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(1).put(StyleRole::TableHeader, "REGISTRY");
-            lines.extend([Line::default(), pen.line()]);
+            lines.extend([Line::default(), plain_line(theme, room, 1, StyleRole::TableHeader, "REGISTRY")]);
         }
         if lines.len() >= end {
             break;
         }
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).put(StyleRole::Text, &middle(&image_at(&image), room.saturating_sub(1)));
-        lines.push(pen.line());
+        lines.push(plain_line(theme, room, 1, StyleRole::Text, &middle(&image_at(&image), room.saturating_sub(1))));
         for piece in wrapped(&told, room.saturating_sub(3)) {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(3).put(StyleRole::Dim, &piece);
-            lines.push(pen.line());
+            lines.push(plain_line(theme, room, 3, StyleRole::Dim, &piece));
         }
     }
 }

@@ -38,12 +38,6 @@ use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, commands, resolve_common};
 
-/// Returns the services with a task on a node that a plan drains.
-fn on_nodes(plan: &Plan) -> Vec<ServiceId> {
-    let tasks = plan.units.iter().flat_map(Step::forecast);
-    tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
-}
-
 /// A plan under review, with the operator's choices.
 #[derive(Clone, Debug)]
 pub struct PlanState {
@@ -65,7 +59,7 @@ pub struct PlanState {
     /// The choice to pause after each unit.
     pub stepping: PauseMode,
     /// The operator's options for the plan.
-    pub manner: PlanOptions,
+    pub options: PlanOptions,
     /// The operator's reason for the change; may be empty.
     pub why: String,
     /// The name that the operator typed for the cluster.
@@ -103,8 +97,8 @@ impl AcknowledgementState {
 impl PlanState {
     /// Makes a plan from what is known now; it may be incomplete.
     pub fn new(cluster: ClusterId, goal: Goal, one: &ClusterState, now: Time) -> Self {
-        let manner = PlanOptions::default();
-        let shown = plan(&goal, &manner, &one.world, &one.facts, now);
+        let options = PlanOptions::default();
+        let shown = plan(&goal, &options, &one.world, &one.facts, now);
         let mut state = Self {
             cluster,
             goal,
@@ -115,7 +109,7 @@ impl PlanState {
             read_warnings: 0,
             unchecked: AcknowledgementState::Missing,
             stepping: PauseMode::Off,
-            manner,
+            options,
             why: String::new(),
             named: None,
             at: 0,
@@ -151,7 +145,7 @@ impl PlanState {
 
     /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared.
     pub fn look(&mut self, one: &ClusterState, now: Time) {
-        let draft = plan(&self.goal, &self.manner, &one.world, &one.facts, now);
+        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         if self.fresh == Freshness::Incomplete {
             self.shown = draft;
             return self.completed();
@@ -164,7 +158,7 @@ impl PlanState {
     /// acknowledged again; the operator's other choices stay.
     pub fn choose(&mut self, one: &ClusterState, now: Time) {
         let needed_pauses = self.needs_pauses();
-        self.shown = plan(&self.goal, &self.manner, &one.world, &one.facts, now);
+        self.shown = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         if self.needs_pauses() && !needed_pauses {
             self.stepping = PauseMode::On;
         }
@@ -175,10 +169,10 @@ impl PlanState {
 
     /// Plans again on the operator's request; keeps the options, the reason and the cursor.
     pub fn again(&mut self, one: &ClusterState, now: Time) {
-        let (manner, why) = (self.manner.clone(), std::mem::take(&mut self.why));
+        let (options, why) = (self.options.clone(), std::mem::take(&mut self.why));
         *self = Self { at: self.at, why, ..Self::new(self.cluster, self.goal.clone(), one, now) };
-        if manner != self.manner {
-            self.manner = manner;
+        if options != self.options {
+            self.options = options;
             self.choose(one, now);
         }
     }
@@ -220,7 +214,7 @@ impl PlanState {
             return;
         };
         units.swap(self.at, to);
-        self.manner.order = units.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
+        self.options.order = units.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
         self.shown.plan.id = identity(&self.shown.plan);
         self.at = to;
         self.folded.clear();
@@ -333,7 +327,7 @@ impl Screen for PlanState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
+        let one = &model.clusters[self.cluster];
         let plan = &self.shown.plan;
         let selection = Selection::new(self.cluster, Unavailable::NothingPlanned).with_group(&plan.group);
         let fix =
@@ -428,8 +422,8 @@ impl Screen for PlanState {
             Action::Copy => "copy commands",
             Action::StepMode if self.stepping == PauseMode::On => "no pauses",
             Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
-            Action::StartFirst if self.manner.replacing == UpdateOrderOption::StartFirst => "own order",
-            Action::StopFirst if self.manner.replacing == UpdateOrderOption::StopFirst => "own order",
+            Action::StartFirst if self.options.replacing == UpdateOrderOption::StartFirst => "own order",
+            Action::StopFirst if self.options.replacing == UpdateOrderOption::StopFirst => "own order",
             Action::Override if self.next_guess().is_none() => "withdraw override",
             Action::Newest if matches!(self.goal, Goal::Redeploy { by: RedeployImage::Tag, .. }) => "same images",
             _ => return None,
@@ -498,6 +492,12 @@ impl Screen for PlanState {
     }
 }
 
+/// Returns the services with a task on a node that a plan drains.
+fn on_nodes(plan: &Plan) -> Vec<ServiceId> {
+    let tasks = plan.units.iter().flat_map(Step::forecast);
+    tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
 /// Acknowledges the warnings of all groups, or takes that back. Those that were not on the screen yet are shown first.
 fn acknowledge(model: &mut Model, plan: &mut PlanState) {
     let body = model.body();
@@ -520,16 +520,16 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let sends = plan.shown.plan.image_updates().any(|placed| placed.image.credentials == CredentialOrigin::Operator);
     let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
     let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
-    let replacing = if plan.manner.replacing == order { UpdateOrderOption::AsItIs } else { order };
+    let replacing = if plan.options.replacing == order { UpdateOrderOption::AsItIs } else { order };
     let guess = plan.next_guess().map(str::to_owned);
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
     plan.each_mut(|plan| {
         let one = &mut model.clusters[plan.cluster];
         match (action, &mut plan.goal) {
-            (Action::Credentials, _) => plan.manner.sending = sending,
-            (Action::StartFirst | Action::StopFirst, _) => plan.manner.replacing = replacing,
-            (Action::Override, _) if guess.is_none() => plan.manner.allow.clear(),
-            (Action::Override, _) => plan.manner.allow.extend(guess.clone()),
+            (Action::Credentials, _) => plan.options.sending = sending,
+            (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
+            (Action::Override, _) if guess.is_none() => plan.options.allow.clear(),
+            (Action::Override, _) => plan.options.allow.extend(guess.clone()),
             (_, Goal::Redeploy { by, .. }) => {
                 *by = if is_same { RedeployImage::Tag } else { RedeployImage::Same };
                 forget_old(&plan.goal, one, now);
@@ -542,9 +542,9 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
 
 /// Saves the plan to a file, to be applied later from the command line.
 fn save(screen: &PlanState, effects: &mut Vec<Effect>) {
-    let (goal, manner, plan) = (screen.goal.clone(), screen.manner.clone(), screen.shown.plan.clone());
+    let (goal, options, plan) = (screen.goal.clone(), screen.options.clone(), screen.shown.plan.clone());
     let name = format!("{}-{}", plan.group.name, plan.id);
-    effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, manner, plan).write() });
+    effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
 }
 
 /// Builds the text with all details of the chosen unit or finding.

@@ -28,7 +28,7 @@ pub fn obstacle(model: &Model, screen: &PlanState) -> Option<String> {
 
 /// Returns the reason why the plan of one group cannot be applied now.
 fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
-    let cluster = model.clusters.get(screen.cluster)?;
+    let cluster = &model.clusters[screen.cluster];
     let needs = screen.request().needs(model.guard(screen.cluster), &screen.consent());
     let need = needs.into_iter().find(|need| !need.is_question());
     let of_cluster = match need {
@@ -114,7 +114,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 
 /// Returns whether a plan replaces tasks of a service that needs the order stop-first.
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
-    let Some(one) = model.clusters.get(screen.cluster) else { return false };
+    let one = &model.clusters[screen.cluster];
     let steps = screen.shown.plan.image_steps().filter(|placed| placed.step.action != UnitAction::None);
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }

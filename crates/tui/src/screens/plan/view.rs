@@ -26,17 +26,15 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
-use crate::layout::{ScreenArea, rect};
 use crate::model::Model;
 use crate::model::changes::has_short_edit;
 use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
 use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, select, window};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, plain_line, select, window};
 use crate::widgets::unit_details::{self, UnitView, add_present_tasks, add_unit};
-use crate::widgets::width::middle;
 use crate::widgets::{finding, symbols};
-use crate::wrap::{width, wrapped};
+use crate::wrap::{middle, width, wrapped};
 
 /// The indentation of a unit's details, in cells.
 const INDENT: usize = 16;
@@ -50,7 +48,7 @@ const FEW: usize = 6;
 /// Draws a plan, or the plans of several groups below one another.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
-    let page = PlanView { model: model, theme, screen, room, names: 0, actions: 0, beside: false, is_short: false };
+    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, beside: false, is_short: false };
     for (row, line) in page.heading().iter().enumerate() {
         draw(frame, area, row, line);
     }
@@ -61,9 +59,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         draw(frame, list, row, line);
     }
     if let Some(text) = out_of_sight(model, (top, page), lines.len()) {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(2).put(StyleRole::Key, &text);
-        draw(frame, list, page, &pen.line());
+        draw(frame, list, page, &plain_line(theme, room, 2, StyleRole::Key, &text));
     }
     if let Some(chosen) = items.get(chosen).filter(|chosen| !screen.is_empty() && chosen.start >= top) {
         select(frame, list, chosen.start - top, 1, theme, true);
@@ -71,8 +67,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
 }
 
 /// Returns the place of the cursor among the units and findings of all groups, and the one at this cell.
-pub(crate) fn item_at(model: &Model, screen: &PlanState, body: ScreenArea, cell: (u16, u16)) -> Option<(usize, usize)> {
-    let (area, details) = parts(rect(body), model, screen);
+pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16, u16)) -> Option<(usize, usize)> {
+    let (area, details) = parts(body, model, screen);
     let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let line = list.top + usize::from(cell.1.checked_sub(area.y).filter(|row| *row < area.height)?);
     let is_beside = !(area.x..area.x + area.width).contains(&cell.0);
@@ -82,8 +78,8 @@ pub(crate) fn item_at(model: &Model, screen: &PlanState, body: ScreenArea, cell:
 
 /// Returns how many warnings, from the first one on, were on the screen by now; and if not all of them, how far the next ones are
 /// from the cursor.
-pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: ScreenArea) -> (usize, Option<isize>) {
-    let (area, details) = parts(rect(body), model, screen);
+pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (usize, Option<isize>) {
+    let (area, details) = parts(body, model, screen);
     let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let is_warning = screen.each().flat_map(|plan| {
         let plan = &plan.shown.plan;
@@ -127,8 +123,7 @@ impl PlanList {
         let names = units().map(|unit| width(&unit.short_name())).max().unwrap_or(0);
         let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
         let actions = if units().any(|unit| unit.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
-        let page =
-            PlanView { model: model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
+        let page = PlanView { model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
         let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
         for plan in screen.each() {
             let page = PlanView { screen: plan, ..page };

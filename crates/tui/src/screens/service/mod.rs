@@ -21,6 +21,7 @@ use self::placement::PlacementLine;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
 use crate::config::Theme;
+use crate::layout::Area as _;
 use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::service_settings::{self, network_queries};
@@ -135,10 +136,10 @@ impl Screen for ServiceState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = model.clusters.get(self.cluster);
-        let world = one.map(|one| &one.world);
-        let task = |world: &World| self.tasks(world).nth(self.scroll.at).map(|task| task.id.clone());
-        let change = |world: &World| {
+        let one = &model.clusters[self.cluster];
+        let world = &one.world;
+        let task = || self.tasks(world).nth(self.scroll.at).map(|task| task.id.clone());
+        let change = || {
             let span = HistoryScope::Service(self.group.clone(), self.name.clone());
             entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.slot.change.clone()))
         };
@@ -149,13 +150,13 @@ impl Screen for ServiceState {
             });
         Selection {
             lacking_node,
-            task: world.filter(|_| self.tab == ServiceTab::Tasks).and_then(task),
-            change: world.filter(|_| self.tab == ServiceTab::Changes).and_then(change),
+            task: if self.tab == ServiceTab::Tasks { task() } else { None },
+            change: if self.tab == ServiceTab::Changes { change() } else { None },
             ..Selection::new(self.cluster, Unavailable::NotHere)
                 .with_group(&self.group)
                 .with_scope(Scope::Service(self.name.clone()))
                 .with_service(one, &self.service, &self.name)
-                .with_image_of(world.and_then(|world| world.services.get(&self.service)))
+                .with_image_of(world.services.get(&self.service))
         }
     }
 
@@ -234,15 +235,12 @@ impl Screen for ServiceState {
         if !news.is_on_top {
             return;
         }
-        if let Some(one) = model.clusters.get(self.cluster) {
-            self.order.get_or_insert_with(|| tasks::order(&one.world, &self.service));
-        }
+        let world = &model.clusters[self.cluster].world;
+        self.order.get_or_insert_with(|| tasks::order(world, &self.service));
         if self.tab != ServiceTab::Placement || (self.placement.is_some() && !news.knowledge) {
             return;
         }
-        let world = model.clusters.get(self.cluster).map(|one| &one.world);
-        let service = world.and_then(|world| world.services.get(&self.service));
-        self.placement = world.zip(service).map(|(world, service)| Arc::new(diagnose(world, service)));
+        self.placement = world.services.get(&self.service).map(|service| Arc::new(diagnose(world, service)));
     }
 
     fn in_view(&self, _: &Model, _: ClusterId) -> Vec<ServiceId> {
@@ -306,7 +304,7 @@ fn is_on_other_nodes(model: &Model, screen: &ServiceState) -> bool {
 
 /// Returns the number of lines in the tab.
 fn length(model: &Model, screen: &ServiceState) -> usize {
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return 0 };
+    let cluster = &model.clusters[screen.cluster];
     match screen.tab {
         ServiceTab::Tasks => cluster.world.tasks(&screen.service).len(),
         ServiceTab::Settings => cluster
@@ -323,13 +321,12 @@ fn length(model: &Model, screen: &ServiceState) -> usize {
 }
 
 fn tasks_of<'a>(model: &'a Model, screen: &ServiceState) -> Vec<&'a Task> {
-    let world = model.clusters.get(screen.cluster).map(|cluster| &cluster.world);
-    world.map_or_else(Vec::new, |world| screen.tasks(world).collect())
+    screen.tasks(&model.clusters[screen.cluster].world).collect()
 }
 
 /// Builds the text with all details of the chosen task.
 fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
-    let Some(world) = model.clusters.get(screen.cluster).map(|cluster| &cluster.world) else { return None };
+    let world = &model.clusters[screen.cluster].world;
     let found = if screen.tab == ServiceTab::Tasks { screen.scroll.at } else { 0 };
     let task = tasks_of(model, screen).get(found).copied()?;
     Some(task_dialog(world, task, &screen.name, model.offset))
@@ -349,10 +346,10 @@ pub(crate) fn lines_of(fact: &SummaryLine, room: usize) -> Vec<StyledText> {
 
 /// Returns the height of the summary with the blank line below it.
 pub(crate) fn summary_rows(model: &Model, screen: &ServiceState) -> u16 {
-    let one = model.clusters.get(screen.cluster);
-    let service = one.and_then(|one| Some((one, one.world.services.get(&screen.service)?)));
+    let one = &model.clusters[screen.cluster];
+    let service = one.world.services.get(&screen.service);
     let room = usize::from(model.size.width).saturating_sub(1);
-    let count = service.map_or(1, |(one, service)| {
+    let count = service.map_or(1, |service| {
         facts(one, service, &screen.group, model).iter().map(|fact| lines_of(fact, room).len()).sum::<usize>()
     });
     u16::try_from(count + 1).unwrap_or(u16::MAX).min(MOST_ROWS)

@@ -21,9 +21,8 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::screens::service::ServiceState;
 use crate::screens::service::placement::{PlacementLine, lines, others, verdict};
-use crate::widgets::line_builder::{LineBuilder, ascii};
-use crate::widgets::width::middle;
-use crate::wrap::width;
+use crate::widgets::line_builder::{LineBuilder, ascii, plain_line};
+use crate::wrap::{middle, width};
 
 /// The cells before a node's name: a blank, the symbol of its verdict, a blank.
 const LEAD: usize = 3;
@@ -61,7 +60,7 @@ impl GridColumns {
                 conditions.push((at, cells));
             }
         }
-        conditions.sort();
+        conditions.sort_unstable();
         Self { name, conditions }
     }
 }
@@ -79,9 +78,10 @@ pub(crate) fn view(
     room: usize,
 ) -> (Line<'static>, Vec<Line<'static>>) {
     let Some(found) = &screen.placement else {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).put(StyleRole::Dim, "nothing is known of its placement");
-        return (Line::default(), vec![pen.line()]);
+        return (
+            Line::default(),
+            vec![plain_line(theme, room, 1, StyleRole::Dim, "nothing is known of its placement")],
+        );
     };
     let columns = GridColumns::of(found, room);
     let mut heading = LineBuilder::new(theme, room);

@@ -18,37 +18,38 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout;
-use crate::layout::{ScreenArea, rect};
 use crate::model::clusters::ClusterState;
 use crate::model::service_settings::{self, ServiceSettingLine};
 use crate::model::timeline::{self, HistoryScope};
 use crate::model::{Model, ago, tasks};
 use crate::screens::service::{ServiceState, ServiceTab, lines_of, placement_view, summary_rows};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::table::{Column, TableColumns};
 use crate::widgets::tasks::{put_error, task_image};
-use crate::widgets::width::middle;
 use crate::widgets::{service_facts, symbols, timeline_table};
+use crate::wrap::middle;
 
 /// Draws the service screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ServiceState) {
-    let body = ScreenArea::from(area);
-    let parts = layout::titled(body, summary_rows(model, screen));
-    let Some(cluster) = model.clusters.get(screen.cluster) else { return };
+    let parts = layout::titled(area, summary_rows(model, screen));
+    let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(1);
-    let rows = rect(parts.summary);
+    let rows = parts.summary;
     if let Some(service) = cluster.world.services.get(&screen.service) {
         let facts = service_facts::facts(cluster, service, &screen.group, model);
         for (at, line) in facts.iter().flat_map(|fact| fact_lines(fact, theme, room)).enumerate() {
             draw(frame, rows, at, &line);
         }
     } else {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(1).put(StyleRole::Failing, "This service is gone. Its changes list what it ran.");
-        draw(frame, rows, 0, &pen.line());
+        draw(
+            frame,
+            rows,
+            0,
+            &plain_line(theme, room, 1, StyleRole::Failing, "This service is gone. Its changes list what it ran."),
+        );
     }
-    let list = rect(parts.list);
+    let list = parts.list;
     tabs(frame, list, screen, theme);
     let page = usize::from(list.height.saturating_sub(2));
     let inner = Rect { y: list.y + 2, height: list.height.saturating_sub(2), ..list };
@@ -128,9 +129,7 @@ fn task_lines(
 
 /// Builds the line that stands for an empty list.
 fn nothing(text: &str, theme: &Theme, room: usize) -> Line<'static> {
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(1).put(StyleRole::Dim, text);
-    pen.line()
+    plain_line(theme, room, 1, StyleRole::Dim, text)
 }
 
 /// A task of the table; `first` marks the first task listed for its slot.

@@ -1,6 +1,7 @@
 //! The texts of the completion list.
 
 use pinnace_core::image::ImageRef;
+use pinnace_core::problem::Problem;
 use pinnace_core::registry::tags::{ImageRunState, TagCandidate};
 use pinnace_core::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
 use pinnace_core::sanitize::clean;
@@ -25,36 +26,25 @@ pub fn title(cluster: &ClusterState, list: &CompletionState) -> String {
     format!("{repository}{count}")
 }
 
-/// A reason why entries are missing from a list, and its remedy.
-pub struct CompletionProblem {
-    /// The reason.
-    pub text: String,
-    /// The remedy, as a hint to the operator; may be empty.
-    pub hint: String,
-}
-
-impl CompletionProblem {
-    fn new(text: &str, hint: &str) -> Self {
-        Self { text: clean(text), hint: hint.to_owned() }
-    }
-}
-
 /// Returns the reasons why the list is incomplete; empty if nothing is missing.
-pub fn trouble(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Vec<CompletionProblem> {
+pub fn trouble(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Vec<Problem> {
     let versions = match cluster.facts.versions() {
-        Fact::Failed { why: LookupError::Other(why), .. } => Some(CompletionProblem::new(
-            &format!("no version manifest: {why}"),
-            "check `[manifest]` in the configuration",
-        )),
+        Fact::Failed { why: LookupError::Other(why), .. } => {
+            Some(problem(&format!("no version manifest: {why}"), "check `[manifest]` in the configuration"))
+        }
         _ => None,
     };
     versions.into_iter().chain(tags(model, cluster, list)).collect()
 }
 
-fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option<CompletionProblem> {
+fn problem(why: &str, hint: &str) -> Problem {
+    Problem { why: clean(why), hint: hint.to_owned() }
+}
+
+fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option<Problem> {
     let Some(repository) = &list.repository else {
         let text = "this line names no repository, and no service runs one";
-        return Some(CompletionProblem::new(text, "type `registry/repository:`"));
+        return Some(problem(text, "type `registry/repository:`"));
     };
     let image = ImageRef::parse(repository).ok()?;
     let (host, path) = (&image.host, &image.path);
@@ -62,14 +52,14 @@ fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option
         Fact::Failed { why, .. } => why,
         _ if let Some(similar) = list.meant.and_then(|at| list.all.get(at)) => {
             let text = format!("no tag contains these letters in this order; {} is similar", similar.tag);
-            return Some(CompletionProblem::new(&text, ""));
+            return Some(problem(&text, ""));
         }
         _ if !list.found.is_empty() => return None,
-        Fact::Unknown | Fact::Pending => return Some(CompletionProblem::new(&format!("asking {host} …"), "")),
+        Fact::Unknown | Fact::Pending => return Some(problem(&format!("asking {host} …"), "")),
         Fact::Known { value, .. } if value.names.is_empty() => {
-            return Some(CompletionProblem::new(&format!("`{path}` has no tags"), ""));
+            return Some(problem(&format!("`{path}` has no tags"), ""));
         }
-        Fact::Known { .. } => return Some(CompletionProblem::new("no tag contains these letters in this order", "")),
+        Fact::Known { .. } => return Some(problem("no tag contains these letters in this order", "")),
     };
     let text = match why {
         LookupError::Other(cause) => format!("{host} does not list the tags: {cause}"),
@@ -83,7 +73,7 @@ fn tags(model: &Model, cluster: &ClusterState, list: &CompletionState) -> Option
         LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host),
         _ => "type an image that you know".to_owned(),
     };
-    Some(CompletionProblem::new(&text, &hint))
+    Some(problem(&text, &hint))
 }
 
 /// Describes how to log in to a registry from this screen.

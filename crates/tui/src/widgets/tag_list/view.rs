@@ -21,8 +21,7 @@ use crate::model::clusters::ClusterState;
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::popup::boxed;
 use crate::widgets::tag_list::{Completion, CompletionState, KEYWORD, descriptions};
-use crate::widgets::width::{end, left_middle, middle};
-use crate::wrap::{width, wrapped};
+use crate::wrap::{end, left_middle, middle, width, wrapped};
 
 /// The cells left of the list.
 const INDENT: u16 = 2;
@@ -69,7 +68,7 @@ impl CompletionLines {
         let trouble = descriptions::trouble(model, cluster, list);
         for told in &trouble {
             let role = if told.hint.is_empty() { StyleRole::Dim } else { StyleRole::Warning };
-            let text = wrapped(&told.text, room).into_iter().take(TROUBLE).map(|text| (role, text));
+            let text = wrapped(&told.why, room).into_iter().take(TROUBLE).map(|text| (role, text));
             let hint = (!told.hint.is_empty()).then(|| (StyleRole::Hint, end(&format!("hint: {}", told.hint), room)));
             lines.extend(text.chain(hint).map(|(role, text)| Line::styled(text, theme.style(role))));
         }

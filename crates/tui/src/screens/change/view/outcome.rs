@@ -1,4 +1,5 @@
-//! How a change ended, and what is left to do after it.
+//! How a change ended, and what else the operator has to know before the next decision: services in trouble, and edits by other
+//! clients.
 
 use std::collections::BTreeSet;
 
@@ -142,7 +143,7 @@ impl<'a> ChangeView<'a> {
 
     /// Says which images the services have again. The text of the outcome names those of the plan, which none of them has.
     fn restored(&self) -> Option<String> {
-        let world = &self.model.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters[self.screen.cluster].world;
         let mut all: Vec<(&str, Vec<PlacedImageStep<'_>>)> = Vec::new();
         for placed @ PlacedImageStep { at, image: step, .. } in self.seen.plan?.image_steps() {
             let is_back = self.seen.progress.units.get(at).is_some_and(|unit| unit.state == UnitState::RolledBack);
@@ -191,9 +192,9 @@ impl<'a> ChangeView<'a> {
 
     /// Returns what the plan says about owners who will restore their own image, while a service has that of the plan.
     fn overwritten(&self) -> BTreeSet<&'a str> {
-        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
+        let world = &self.model.clusters[self.screen.cluster].world;
         let lasts = |of: StepService<'_>| {
-            let service = world.and_then(|world| world.services.get(of.id));
+            let service = world.services.get(of.id);
             service.is_some_and(|service| service.image() == of.to.image)
         };
         let plan = self.seen.plan.filter(|plan| plan.active().filter_map(|(_, step)| step.service()).any(lasts));
@@ -202,12 +203,7 @@ impl<'a> ChangeView<'a> {
         let is_meant = |finding: &&Finding| finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info;
         findings.filter(is_meant).map(|finding| finding.message.as_str()).collect()
     }
-}
 
-/// The most services that a sentence names.
-pub(crate) const NAMED: usize = 4;
-
-impl<'a> ChangeView<'a> {
     /// Adds the state of the group's other services, and which units to come another client changed.
     pub(crate) fn attention_before_answer(&self, question: &Question, lines: &mut Vec<Line<'static>>) {
         let asked = match question {
@@ -215,8 +211,8 @@ impl<'a> ChangeView<'a> {
             Question::RollbackFailed | Question::Stopped | Question::StepPause => None,
         };
         let asked = asked.and_then(|at| self.unit_of(at)).and_then(Step::service).map(|of| of.id);
-        let world = self.model.clusters.get(self.screen.cluster).map(|one| &one.world);
-        let members = world.into_iter().flat_map(|world| world.members(&self.screen.group)).map(|service| &service.id);
+        let world = &self.model.clusters[self.screen.cluster].world;
+        let members = world.members(&self.screen.group).map(|service| &service.id);
         let ids: BTreeSet<&ServiceId> = members.chain(self.touched()).filter(|id| Some(*id) != asked).collect();
         self.attention(&ids, lines);
         let stopped = self.names(&ids, |state| state == HealthState::Stopped);
@@ -259,7 +255,7 @@ impl<'a> ChangeView<'a> {
     /// Returns the services without a running task that wait for a node which the change activated, or start on it. The
     /// change itself is done as soon as the node takes tasks.
     fn down_on_active_nodes(&self) -> Vec<String> {
-        let Some(one) = self.model.clusters.get(self.screen.cluster) else { return Vec::new() };
+        let one = &self.model.clusters[self.screen.cluster];
         let units = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, unit)| unit);
         let activated = units.filter(|unit| unit.node_action() == Some(NodeAction::Activate));
         let nodes: BTreeSet<&NodeId> = activated.filter_map(|unit| Some(&unit.node()?.node)).collect();
@@ -304,7 +300,7 @@ impl<'a> ChangeView<'a> {
 
     /// Returns the names of the services whose state is meant.
     fn names(&self, ids: &BTreeSet<&ServiceId>, is_meant: impl Fn(HealthState) -> bool) -> Vec<String> {
-        let Some(one) = self.model.clusters.get(self.screen.cluster) else { return Vec::new() };
+        let one = &self.model.clusters[self.screen.cluster];
         let meant = ids.iter().filter(|id| is_meant(one.world.state(id)));
         meant.filter_map(|id| one.world.services.get(*id)).map(|service| clean(&service.name)).collect()
     }
@@ -326,3 +322,6 @@ impl<'a> ChangeView<'a> {
         self.seen.plan.and_then(|plan| plan.units.get(at))
     }
 }
+
+/// The most services that a sentence names.
+pub(crate) const NAMED: usize = 4;

@@ -20,8 +20,7 @@ use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, UnitView};
-use crate::widgets::width::{middle, right};
-use crate::wrap::{width, wrapped};
+use crate::wrap::{middle, right, width, wrapped};
 
 /// The word for a unit that no client watches.
 const IN_DOUBT: &str = "unknown";
@@ -125,7 +124,7 @@ impl ChangeView<'_> {
 
     /// Describes what the engine reports now about the service of a unit; `None` for a node.
     pub(super) fn present(&self, planned: &Step) -> Option<String> {
-        let world = &self.model.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters[self.screen.cluster].world;
         let service = world.services.get(planned.service()?.id)?;
         let update = service.update.as_ref().map(|update| match clean(&update.message) {
             text if text.is_empty() => format!("update {}", update.state),
@@ -229,7 +228,7 @@ impl ChangeView<'_> {
 
     /// Returns what is known of a task whose node is down: the engine keeps the last state that the node reported.
     fn with_node_down(&self, task: &TaskLine) -> Option<TaskLine> {
-        let world = &self.model.clusters.get(self.screen.cluster)?.world;
+        let world = &self.model.clusters[self.screen.cluster].world;
         let is_down = world.nodes.values().any(|node| node.state == NodeState::Down && node.hostname == task.node);
         let lost = |task: &TaskLine| TaskLine {
             state: "not known".into(),

@@ -27,9 +27,8 @@ use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
 use crate::widgets::detail_lines::{DetailLines, GAP, LABEL};
 use crate::widgets::line_builder::{ascii, draw};
 use crate::widgets::tasks::{add_error, add_task, add_tasks};
-use crate::widgets::width::end;
 use crate::widgets::{node_summary, service_facts, symbols};
-use crate::wrap::width;
+use crate::wrap::{end, width};
 
 /// The time after the start within which the first lists arrive.
 const FIRST_LISTS: std::time::Duration = std::time::Duration::from_secs(5);
@@ -48,6 +47,45 @@ pub(crate) fn turn(model: &mut Model, fleet: &mut FleetState) {
 /// Returns whether the details stand beside the list.
 pub(crate) fn are_beside(model: &Model, fleet: &FleetState) -> bool {
     parts(model, fleet).details.width > 0
+}
+
+/// Makes the report on the node under the cursor while its details are on the screen; `knowledge` means that something was
+/// observed.
+pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
+    let known = fleet.node_details.take();
+    let is_shown = model.is_at_home() && fleet.pane == FocusedPane::Nodes && are_beside(model, fleet);
+    let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
+
+    fleet.node_details = here.map(|node| {
+        let mut shown = known
+            .filter(|known| known.node == node.id)
+            .unwrap_or_else(|| WatchedNode::new(model.active, node, model.now));
+        shown.follow_up(model, knowledge);
+        shown
+    });
+}
+
+/// Draws the pane.
+pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
+    if area.width <= GAP {
+        return;
+    }
+    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
+    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
+    let rows = usize::from(inner.height);
+    add_selected(&mut page, model, fleet, rows);
+    let hidden = page.lines.len().saturating_sub(rows);
+    let shown = if hidden > 0 { rows.saturating_sub(1) } else { rows };
+    for (at, line) in page.lines.iter().take(shown).enumerate() {
+        draw(frame, inner, at, line);
+    }
+    if hidden > 0 {
+        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
+        let key = key.map(|key| format!("; {key} opens it")).unwrap_or_default();
+        let mut pen = page.pen();
+        pen.put(StyleRole::Dim, &format!("… {} more {}{key}", hidden + 1, plural(hidden + 1, "line")));
+        draw(frame, inner, shown, &pen.line());
+    }
 }
 
 /// Adds the details of what the cursor is on.
@@ -123,29 +161,6 @@ fn is_read(model: &Model, fleet: &FleetState) -> bool {
     id.is_none_or(|id| model.world().knows_history(id))
 }
 
-/// Draws the pane.
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
-    if area.width <= GAP {
-        return;
-    }
-    let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
-    let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
-    let rows = usize::from(inner.height);
-    add_selected(&mut page, model, fleet, rows);
-    let hidden = page.lines.len().saturating_sub(rows);
-    let shown = if hidden > 0 { rows.saturating_sub(1) } else { rows };
-    for (at, line) in page.lines.iter().take(shown).enumerate() {
-        draw(frame, inner, at, line);
-    }
-    if hidden > 0 {
-        let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
-        let key = key.map(|key| format!("; {key} opens it")).unwrap_or_default();
-        let mut pen = page.pen();
-        pen.put(StyleRole::Dim, &format!("… {} more {}{key}", hidden + 1, plural(hidden + 1, "line")));
-        draw(frame, inner, shown, &pen.line());
-    }
-}
-
 /// Adds the details of the active cluster.
 pub(crate) fn add_cluster(page: &mut DetailLines<'_>, model: &Model) {
     let one = model.cluster();
@@ -209,22 +224,6 @@ fn add_pins(page: &mut DetailLines<'_>, model: &Model, group: &GroupKey) {
         let image = if image == MANIFEST { MANIFEST.to_owned() } else { image_at(image) };
         page.text(0, &[(StyleRole::Dim, format!("{}  ", clean(name))), (StyleRole::Text, image)], 3);
     }
-}
-
-/// Makes the report on the node under the cursor while its details are on the screen; `knowledge` means that something was
-/// observed.
-pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
-    let known = fleet.node_details.take();
-    let is_shown = model.is_at_home() && fleet.pane == FocusedPane::Nodes && are_beside(model, fleet);
-    let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
-
-    fleet.node_details = here.map(|node| {
-        let mut shown = known
-            .filter(|known| known.node == node.id)
-            .unwrap_or_else(|| WatchedNode::new(model.active, node, model.now));
-        shown.follow_up(model, knowledge);
-        shown
-    });
 }
 
 /// Adds the details of the node under the cursor.

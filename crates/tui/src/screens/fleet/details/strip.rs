@@ -19,10 +19,10 @@ use crate::model::tasks::{self, short_error};
 use crate::model::{Model, ago};
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
 use crate::widgets::symbols;
 use crate::widgets::tasks::task_image;
-use crate::widgets::width::middle;
+use crate::wrap::middle;
 
 /// Draws the panel.
 pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
@@ -53,9 +53,7 @@ fn of_row(row: &FleetRow, model: &Model, theme: &Theme, room: usize, most: usize
         FleetRow::Group(row) => of_group(&row.group, model, theme, room),
         FleetRow::HiddenServices { group, .. } => of_group(group, model, theme, room),
         FleetRow::HiddenGroups { .. } => {
-            let mut pen = LineBuilder::new(theme, room);
-            pen.gap(1).put(StyleRole::Dim, "Groups without problems. Press enter to show them.");
-            vec![pen.line()]
+            vec![plain_line(theme, room, 1, StyleRole::Dim, "Groups without problems. Press enter to show them.")]
         }
     }
 }
@@ -95,9 +93,7 @@ fn of_service(
         all.into_iter().partition(|task| task.desired == TaskState::Running && task.state != TaskState::Running);
     let all = waiting.into_iter().chain(others);
     if let Some(crashes) = world.health(id).and_then(|health| health.crashes.as_ref()) {
-        let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
-        pen.gap(3).put(StyleRole::Text, &clean(&crashes.describe_all()));
-        lines.push(pen.line());
+        lines.push(plain_line(theme, room.saturating_sub(1), 3, StyleRole::Text, &clean(&crashes.describe_all())));
     }
     lines.extend(all.take(most.saturating_sub(lines.len())).map(|task| task_line(task, model, theme, room)));
     lines
@@ -144,9 +140,7 @@ fn of_group(group: &GroupKey, model: &Model, theme: &Theme, room: usize) -> Vec<
     let mut lines = vec![title(&clean(&group.name), &note, theme, room)];
     let entries = timeline(world, Some((group, &Scope::Group)));
     if world.knows_journal() && entries.is_empty() {
-        let mut pen = LineBuilder::new(theme, room);
-        pen.gap(3).put(StyleRole::Dim, "no changes yet");
-        lines.push(pen.line());
+        lines.push(plain_line(theme, room, 3, StyleRole::Dim, "no changes yet"));
     }
     for entry in entries {
         let (sign, role) = symbols::timeline(&entry, ascii(model));

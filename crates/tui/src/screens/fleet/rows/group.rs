@@ -1,4 +1,4 @@
-//! A group while its rows are built, and what is kept of it until something in it changes.
+//! A group while its rows are built, and the cache of rows and drift, so that an event needs this work only for its group.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeSet, HashMap, HashSet};

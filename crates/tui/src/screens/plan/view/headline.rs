@@ -17,8 +17,7 @@ use crate::model::clusters::ClusterId;
 use crate::screens::plan::view::PlanView;
 use crate::screens::plan::{AcknowledgementState, PlanState};
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::width::end;
-use crate::wrap::width;
+use crate::wrap::{end, width};
 
 impl PlanView<'_> {
     /// Builds the two lines above the list.
@@ -141,8 +140,8 @@ impl PlanView<'_> {
 
     /// Says when the plan matched the swarm: now, as long as the swarm answers.
     fn last_match(&self, cluster: ClusterId) -> (String, StyleRole) {
-        let world = self.model.clusters.get(cluster).map(|one| &one.world);
-        match world.filter(|world| world.link != ConnectionState::Live).and_then(|world| world.heard) {
+        let world = &self.model.clusters[cluster].world;
+        match world.heard.filter(|_| world.link != ConnectionState::Live) {
             Some(heard) => {
                 let text = format!("matched the swarm {} ago", age(self.model.now.since(heard)));
                 (text, StyleRole::Waiting)

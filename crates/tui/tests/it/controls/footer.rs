@@ -1,0 +1,137 @@
+//! Tests of the footer: the keys that help with what is selected come first, and name what they lead to.
+
+use pinnace_core::plan::{Goal, NodeAction};
+use pinnace_core::swarm::{GroupKey, Node, TaskState};
+use pinnace_tui::app::State;
+use pinnace_tui::app::stack::OpenScreen;
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::Msg;
+use pinnace_tui::screens::fleet::rows::FleetRowId;
+
+use crate::fixture::{One, PG, console, pinned, press, seen, six_nodes};
+use crate::pictures::screens::lines_of;
+use crate::scenario;
+
+fn footer(state: &State) -> String {
+    lines_of(state).last().unwrap().trim().to_owned()
+}
+
+#[test]
+fn the_other_images_stay_beside_a_rollback_target_with_a_long_name() {
+    for (width, expected) in [
+        (80, "R roll back to 17.9-sp…dard-2 @1f2e  B to another  l logs"),
+        (120, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e  B to another  l logs  enter open"),
+        (160, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e (replaced 12m ago)  B to another  "),
+        (200, "R roll back to 17.9-spock5.0.6-standard-2 @1f2e (replaced 12m ago)  B to another  "),
+    ] {
+        let footer = footer(&scenario::night(width, 24));
+        assert!(footer.starts_with(expected), "{width}: {footer}");
+    }
+}
+
+#[test]
+fn the_keys_of_every_row_stay_at_their_places_on_a_wide_terminal() {
+    let mut state = scenario::night(200, 60);
+    let places = |state: &State| {
+        let line = lines_of(state).pop().unwrap_or_default();
+        ["p pins", "h changes", "/ filter", ": commands", "? keys"]
+            .map(|key| line.find(key).map(|at| line[..at].chars().count()))
+    };
+    press(&mut state, "home");
+    let first = places(&state);
+    assert!(first.iter().all(Option::is_some), "{first:?}");
+    for _ in 0..state.fleet.list.rows.len() {
+        press(&mut state, "down");
+        assert_eq!(places(&state), first, "{}", footer(&state));
+    }
+}
+
+#[test]
+fn the_key_back_to_the_pin_names_its_image() {
+    let mut seen = seen(crate::fixture::bad_night(6), six_nodes(), Vec::new());
+    seen.extend(crate::fixture::history());
+    let mut state = console(120, 40, seen);
+    press(&mut state, "n n");
+    let footer = footer(&state);
+    assert!(footer.contains("= to pin my-custom-image  l logs"), "{footer}");
+}
+
+#[test]
+fn another_tag_of_the_present_build_is_no_rollback_target() {
+    for (digit, known) in [('1', "R choose a rollback"), ('2', "R roll back to 4.0-management (")] {
+        let mut state = console(120, 40, seen(crate::fixture::bad_night(6), six_nodes(), Vec::new()));
+        state.fleet.cursor = Some(FleetRowId::Service("queue-id".into()));
+        scenario::send(&mut state, Msg::Tick);
+        assert!(footer(&state).starts_with("R roll back to 4.0-management? "), "{}", footer(&state));
+        scenario::found(&mut state, "rabbitmq:4.1-management", '1');
+        scenario::found(&mut state, "rabbitmq:4.0-management", digit);
+        assert!(footer(&state).starts_with(known), "{digit}: {}", footer(&state));
+    }
+}
+
+/// Returns a console with a service whose only node is drained, or has no room.
+fn without_node(says: &str, nodes: Vec<Node>) -> State {
+    let one = One::new("solo", &pinned(PG, '2'), 1)
+        .before("wrk-3", &pinned(PG, '1'), 86_400)
+        .task("wrk-3", TaskState::Shutdown, 60, "")
+        .task("", TaskState::Pending, 58, says)
+        .with(|one| one.service.running = Some(0));
+    console(120, 40, seen(vec![one], nodes, Vec::new()))
+}
+
+#[test]
+fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
+    let drained = "no suitable node (1 node not available for new tasks)";
+    let mut state = without_node(drained, six_nodes());
+    let text = footer(&state);
+    assert!(text.starts_with("o activate wrk-3 …  W why pending  R roll back to"), "{text}");
+    for keys in ["o enter", "esc W o enter"] {
+        press(&mut state, keys);
+        let Some(OpenScreen::Plan(plan)) = state.screens.last() else {
+            panic!("{keys}: {}", lines_of(&state).join("\n"))
+        };
+        let Goal::Nodes { nodes, action, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
+        assert_eq!((nodes[0].as_str(), *action), ("wrk-3-id", NodeAction::Activate), "{keys}");
+    }
+    let mut nodes = six_nodes();
+    nodes.truncate(4);
+    let full = footer(&without_node("no suitable node (insufficient resources on 4 nodes)", nodes.clone()));
+    assert!(full.starts_with("W why pending  R roll back to"), "{full}");
+    // An image for another platform is helped by another image.
+    let foreign = footer(&without_node("no suitable node (unsupported platform on 4 nodes)", nodes));
+    assert!(foreign.starts_with("R roll back to"), "{foreign}");
+}
+
+#[test]
+fn long_lists_beside_the_pins_scroll() {
+    let service = |at: usize| One::new(&format!("big_s{at:02}"), &pinned(PG, '1'), 1).stack("big").up("mgr-1", 9000);
+    let mut state = console(120, 40, seen((0..40).map(service).collect(), six_nodes(), Vec::new()));
+    press(&mut state, "p");
+    let group = GroupKey::parse("stack/big").unwrap();
+    scenario::send(&mut state, Msg::Draft { cluster: ClusterId::FIRST, group, text: None, at: None });
+    press(&mut state, "esc");
+    let shown = |state: &State| lines_of(state).join("\n");
+    assert!(shown(&state).contains("EFFECTIVE IMAGES  tab: scroll") && !shown(&state).contains("· s39"));
+    press(&mut state, "tab end");
+    assert!(shown(&state).contains("EFFECTIVE IMAGES  tab: the text"), "{}", shown(&state));
+    assert!(shown(&state).contains("· s39"), "{}", shown(&state));
+}
+
+#[test]
+fn a_drained_node_is_described_once() {
+    let text = lines_of(&scenario::on_node(120, 40, 1)).join("\n");
+    assert!(
+        text.contains("   drained  ") && !text.contains("drained, drain") && !text.contains("known task"),
+        "{text}"
+    );
+}
+
+#[test]
+fn after_the_first_key_of_a_sequence_the_footer_shows_the_others() {
+    let mut state = scenario::night(80, 24);
+    press(&mut state, "z");
+    let shown = lines_of(&state).last().cloned().unwrap_or_default();
+    assert!(shown.starts_with(" z a "), "{shown}");
+    press(&mut state, "a");
+    assert!(!lines_of(&state).last().unwrap().contains("z a"), "the sequence has ended");
+}

@@ -1,0 +1,9 @@
+//! What works on every screen: keys, mouse, footer, palette and tour.
+
+pub(crate) mod actions;
+pub(crate) mod footer;
+pub(crate) mod keys;
+pub(crate) mod mouse;
+pub(crate) mod named_keys;
+pub(crate) mod palette;
+pub(crate) mod tour;

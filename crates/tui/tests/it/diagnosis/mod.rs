@@ -1,0 +1,6 @@
+//! The screens that explain trouble: images, logs and placement.
+
+pub(crate) mod image;
+pub(crate) mod logging_in;
+pub(crate) mod logs;
+pub(crate) mod placement;

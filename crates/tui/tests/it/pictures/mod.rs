@@ -1,0 +1,5 @@
+//! Every screen as a picture: snapshots, and the screenshots of the documentation.
+
+pub(crate) mod screens;
+pub(crate) mod screenshots;
+pub(crate) mod svg;

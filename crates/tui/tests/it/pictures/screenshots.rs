@@ -1,0 +1,100 @@
+//! The pictures of the documentation, drawn by the real views.
+//!
+//! `UPDATE=1 cargo test -p pinnace-tui --test it screenshots` writes them again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use pinnace_core::journal::ChangeState;
+use pinnace_tui::app::State;
+use pinnace_tui::config::{StyleRole, Theme};
+use pinnace_tui::model::clusters::ClusterId;
+use pinnace_tui::msg::Msg;
+
+use crate::drawing::{draw_at, lines};
+use crate::fixture::{PG, change, pinned, press};
+use crate::pictures::svg::svg;
+use crate::scenario;
+use crate::screen_states::{self, Condition};
+
+/// The size of the pictures that the documentation shows.
+const SHOWN: (u16, u16) = (120, 30);
+
+/// Returns the steps of an incident, each made from the one before by the keys that `docs/tour.md` names.
+fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
+    let mut state = screen_states::start(Condition::Populated, false, size);
+    let mut steps = vec![("tour-1-fleet", state.clone())];
+    state = screen_states::open(state, "n", Condition::Populated);
+    steps.push(("tour-2-cause", state.clone()));
+    state = screen_states::open(state, "R", Condition::Populated);
+    steps.push(("tour-3-plan", state.clone()));
+    state = scenario::applied(state);
+    scenario::at_work(&mut state, 0);
+    steps.push(("tour-4-change", state.clone()));
+    scenario::finish(&mut state, 0);
+    let wrong = "ghcr.io/pgedge/pgedge-postgres:my-custom-image";
+    let new = pinned(PG, '1');
+    let units = [("storefront-n1-host-2", "n1", wrong, new.as_str())];
+    let seen = change("database/storefront", 3, ChangeState::Done, 0, &units);
+    scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
+    steps.push(("tour-5-done", state.clone()));
+    // Trouble counts as over once it has been for a while.
+    for _ in 0..12 {
+        scenario::pass(&mut state, 1000);
+    }
+    press(&mut state, "v");
+    steps.push(("tour-6-timeline", state));
+    steps
+}
+
+/// Returns all pictures by their file names.
+fn pictures() -> BTreeMap<String, String> {
+    let mut states: Vec<(String, State)> = Vec::new();
+    for (width, height) in [(80, 24), (120, 40), (200, 60)] {
+        let state = screen_states::start(Condition::Populated, false, (width, height));
+        states.push((format!("fleet-{width}x{height}"), state));
+    }
+    for size @ (width, height) in [(80, 24), SHOWN, (200, 60)] {
+        let of_size = if size == SHOWN { String::new() } else { format!("-{width}x{height}") };
+        let drain = ("drain", scenario::told("drain", width, height).unwrap());
+        states.extend(tour(size).into_iter().chain([drain]).map(|(name, state)| (format!("{name}{of_size}"), state)));
+    }
+    let mut files = BTreeMap::new();
+    for (name, state) in states {
+        for (shade, theme) in [("dark", "night"), ("light", "day")] {
+            let (theme, _) = Theme::load(theme, &[]);
+            let buffer = draw_at(&state, (state.model.size.width, state.model.size.height), &theme);
+            files.insert(format!("{name}-{shade}.svg"), svg(&buffer, theme.style(StyleRole::Screen)));
+            files.insert(format!("{name}.txt"), lines(&buffer).join("\n") + "\n");
+        }
+    }
+    files
+}
+
+fn folder() -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../screenshots")
+}
+
+#[test]
+fn screenshots_show_the_present_screens() {
+    let made = pictures();
+    let is_picture = |name: &String| name != "README.md";
+    let files = std::fs::read_dir(folder()).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
+    let kept: BTreeMap<String, String> = files
+        .filter(is_picture)
+        .map(|name| (name.clone(), std::fs::read_to_string(folder().join(name)).unwrap()))
+        .collect();
+    if made == kept {
+        return;
+    }
+    let old: BTreeSet<&String> =
+        made.keys().chain(kept.keys()).filter(|name| made.get(*name) != kept.get(*name)).collect();
+    let command = "UPDATE=1 cargo test -p pinnace-tui --test it screenshots";
+    assert!(std::env::var_os("UPDATE").is_some(), "{old:?} differ from the screens; run {command}");
+    for name in kept.keys().filter(|name| !made.contains_key(*name)) {
+        std::fs::remove_file(folder().join(name)).unwrap();
+    }
+    for (name, text) in made {
+        std::fs::write(folder().join(name), text).unwrap();
+    }
+}
