@@ -1,4 +1,7 @@
 //! The watch of each of the console's clusters: when it connects, and how its news become messages.
+//!
+//! At the start, other clusters wait a moment for the one on the screen: their lists would take the processors from its first
+//! frame.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -2,6 +2,8 @@
 //!
 //! The format is asciicast v2 (<https://docs.asciinema.org/manual/asciicast/v2/>): a line of JSON for each frame. Only what is
 //! drawn is recorded: no keys, no copied texts, no title. A typed password is masked on the screen, so no frame has it.
+//!
+//! Frames rather than messages keep it small, and a colleague can play it without this version of pinnace.
 
 use std::io::{self, Write as _};
 use std::ops::ControlFlow;

@@ -3,13 +3,9 @@
 mod call_health;
 mod connection;
 mod degradation;
-mod external_events;
 mod former_services;
 mod gaps;
-mod health_assessment;
 mod health_table;
-mod missing;
-mod networks;
 mod node_edits;
 mod observation;
 mod other_edits;
@@ -18,29 +14,30 @@ mod seen_crashes;
 mod service_tasks;
 mod services;
 mod task_memory;
-mod task_times;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use former_services::FormerServices;
+use health_table::HealthTable;
+use seen_crashes::SeenCrashes;
+use service_tasks::ServiceTasks;
 
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
 use crate::id::{NodeId, ServiceId};
-use crate::plan::{EditedObject, Target};
+use crate::journal::{ChangeEntry, add_events};
+use crate::plan::{EditedObject, Step, Target};
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub use connection::{ConnectionState, EngineInfo};
 pub use degradation::{CutOff, Degradation};
-use former_services::FormerServices;
 pub(crate) use former_services::{FormerService, Removal};
 pub use gaps::{ApiList, JournalReadError};
-use health_table::HealthTable;
 pub(crate) use node_edits::NodeEdit;
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
-use seen_crashes::SeenCrashes;
-use service_tasks::ServiceTasks;
 pub(crate) use task_memory::TaskMemory;
 
 /// The state of one cluster as last observed. Its only writer is [`World::apply`].
@@ -328,5 +325,69 @@ impl World {
             .map(|health| health.state)
             .min()
             .unwrap_or(HealthState::Unknown)
+    }
+
+    /// Stores the name of a network; it affects no group.
+    fn name_network(&mut self, id: String, name: Option<String>) -> BTreeSet<GroupKey> {
+        self.networks.insert(id, name);
+        BTreeSet::new()
+    }
+
+    /// Returns the name of a network, by its id; `None` until it was read, and an inner `None` if the network is gone.
+    pub fn network_name(&self, id: &str) -> Option<Option<&str>> {
+        self.networks.get(id).map(Option::as_deref)
+    }
+
+    /// Returns what happened without pinnace as far as it was seen, the oldest first.
+    pub fn events(&self) -> &[ExternalEvent] {
+        self.events.as_deref().unwrap_or_default()
+    }
+
+    /// Returns whether the events that this machine saw earlier were read.
+    pub fn knows_events(&self) -> bool {
+        self.events.is_some()
+    }
+
+    /// Returns the times at which nobody watched the cluster from this machine, the oldest first: events may be missing.
+    pub fn unwatched(&self) -> &[UnwatchedTime] {
+        &self.unwatched
+    }
+
+    /// Replaces the times without a watcher; they change the state of no group.
+    fn set_unwatched(&mut self, times: Vec<UnwatchedTime>) -> BTreeSet<GroupKey> {
+        self.unwatched = times;
+        BTreeSet::new()
+    }
+
+    /// Adds events; they change the state of no group.
+    fn add_events(&mut self, fresh: Vec<ExternalEvent>) -> BTreeSet<GroupKey> {
+        add_events(self.events.get_or_insert_default(), fresh);
+        BTreeSet::new()
+    }
+
+    /// Returns the units of the newest change with a known record whose services no longer exist; empty for a group without
+    /// services.
+    pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
+        let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
+        let Some((entry, record)) = newest else { return Vec::new() };
+        let names: BTreeSet<&str> = self.members(group).map(|service| service.name.as_str()).collect();
+        let of_services = record.plan.units.iter().filter(|unit| unit.service().is_some());
+        let gone = of_services.filter(|unit| !names.is_empty() && !names.contains(unit.name.as_str()));
+        gone.map(|unit| (entry, unit)).collect()
+    }
+
+    /// Counts the missing services of these groups again.
+    fn count_missing<'a>(&mut self, groups: impl IntoIterator<Item = &'a GroupKey>) {
+        for group in groups {
+            let count = self.missing(group).len();
+            self.health.set_missing(group, count);
+        }
+    }
+
+    /// Counts the missing services of all groups again.
+    fn count_all_missing(&mut self) {
+        self.health.clear_missing();
+        let groups: Vec<GroupKey> = self.groups.keys().cloned().collect();
+        self.count_missing(&groups);
     }
 }

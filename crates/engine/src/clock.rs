@@ -1,4 +1,8 @@
 //! The machine's clocks, and the clock of a swarm that runs within this process.
+//!
+//! The wall clock is read once and then follows the boot clock, because an administrator or NTP may set it while a console is
+//! open. Fencing uses the boot clock too: `Instant` stops while a machine is suspended. Under tokio's paused clock,
+//! heartbeats, fences and waits follow the simulated swarm's time.
 
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

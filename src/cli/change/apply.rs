@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::plan_goal;
 use super::planning::{self, PlanWithInput};
 use crate::cli::args::{DriftChoice, OnFailureArg, PinEditArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
@@ -56,7 +55,7 @@ pub async fn apply(
         return carry_out(&session, &drawn, how, json).await;
     }
     let group = selector::group(&world, group)?;
-    let (goal, mut edited) = plan_goal::goal(&session, &mut world, group, (edit, settle)).await?;
+    let (goal, mut edited) = planning::goal(&session, &mut world, group, (edit, settle)).await?;
     let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
     edited.remarked(&mut drawn.draft.plan);
     carry_out(&session, &drawn, how, json).await

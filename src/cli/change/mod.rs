@@ -5,7 +5,6 @@ pub(super) mod check;
 pub(super) mod node;
 pub(super) mod pin_edit;
 pub(super) mod plan;
-pub(super) mod plan_goal;
 pub(super) mod planning;
 pub(super) mod resume;
 pub(super) mod scale;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::plan_goal;
+use super::planning;
 use super::planning::PlanWithInput;
 use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
@@ -21,7 +21,7 @@ pub async fn run(
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let group = selector::group(&world, group)?;
-    let (goal, mut edited) = plan_goal::goal(&session, &mut world, group, (edit, settle)).await?;
+    let (goal, mut edited) = planning::goal(&session, &mut world, group, (edit, settle)).await?;
     let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
     edited.remarked(&mut drawn.draft.plan);
     drawn.show(&session, out, json)

@@ -2,13 +2,16 @@
 
 use std::path::Path;
 
-use crate::cli::args::PlanArgs;
+use super::pin_edit;
+use super::pin_edit::EditedPinDoc;
+use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::{CredentialPolicy, UpdateOrderOption};
-use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, SavedPlan, moved};
+use pinnace_core::plan::{
+    CredentialPolicy, DriftResolution, Goal, PlanDraft, PlanOptions, SavedPlan, Scope, UpdateOrderOption, moved,
+};
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
@@ -135,4 +138,27 @@ fn manner(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOption
         order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }
     Ok(PlanOptions { sending, replacing, order, allow: ways.allow.iter().cloned().collect() })
+}
+
+// The goal of `plan` and `apply`: an edit of the pins, or the resolution of drift.
+
+/// Returns the goal for a group, and the edited pin document.
+///
+/// # Errors
+/// If the edit names something unknown, or the record in force cannot be read.
+pub async fn goal(
+    session: &Session,
+    world: &mut World,
+    group: GroupKey,
+    (edit, drift): (&PinEditArgs, Option<DriftChoice>),
+) -> Result<(Goal, EditedPinDoc), Failure> {
+    let Some(drift) = drift else {
+        let edited = pin_edit::edited(session, world, &group, edit).await?;
+        return Ok((Goal::Pins { group, text: edited.text.clone(), set: edited.set.clone() }, edited));
+    };
+    let how = match drift {
+        DriftChoice::ToPin => DriftResolution::Back,
+        DriftChoice::Accept => DriftResolution::Accept,
+    };
+    Ok((Goal::Drift { group, scope: Scope::Group, how }, EditedPinDoc::default()))
 }

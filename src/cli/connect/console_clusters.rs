@@ -1,4 +1,7 @@
 //! The clusters of a console: the one that it opens on, those of the configuration, and Docker's contexts.
+//!
+//! A context that the configuration does not name is connected only when it is opened, or with `--all`: a login to every host
+//! of a laptop, unasked, can lock accounts or ask for a second factor.
 
 use super::clusters::{self, ClusterChoice, ClusterReach, canonical, guard_of};
 use super::config_files::{Configuration, settings};

@@ -2,4 +2,3 @@
 
 pub(super) mod image_search;
 pub(super) mod inspect;
-pub(super) mod repository_tags;

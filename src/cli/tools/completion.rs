@@ -1,5 +1,6 @@
 //! Completion in the shell, with the names of the swarm, and the manual page.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::time::Duration;
 
@@ -7,10 +8,12 @@ use clap::Command;
 use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, CompletionCandidate};
 use clap_complete::env::CompleteEnv;
 
-use super::image_completion;
 use crate::cli::args::{Args, CompletionShell};
+use crate::cli::connect::session::operator_credentials;
 use crate::cli::{Exit, Failure, Out, usage};
+use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::GroupKey;
+use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::{Docker, EndpointInputs};
 
 /// The environment variable by which the shell asks for completions.
@@ -96,7 +99,7 @@ fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> V
 fn images(typed: &OsStr) -> Vec<CompletionCandidate> {
     let typed = typed.to_string_lossy();
     candidates(async |docker| {
-        let words = image_completion::words(&typed, docker).await?;
+        let words = words(&typed, docker).await?;
         Some(words.into_iter().map(|word| (word, String::new())).collect())
     })
 }
@@ -183,6 +186,44 @@ fn manual() -> std::io::Result<String> {
     Ok(text)
 }
 
+// Completion of images in the shell: the repositories that run in the swarm, then the tags of the typed one.
+
+/// The typed part of an image, after the member of `MEMBER=REF`.
+struct TypedImage<'t> {
+    /// The text before the image, with its `=`.
+    member: &'t str,
+    /// The repository, if a tag follows.
+    repository: Option<&'t str>,
+}
+
+impl<'t> TypedImage<'t> {
+    fn read(text: &'t str) -> Self {
+        let (member, image) = text.split_at(text.rfind('=').map_or(0, |at| at + 1));
+        // A colon before a slash belongs to the port of the registry.
+        let colon = image.rfind(':').filter(|colon| !image[*colon..].contains('/'));
+        Self { member, repository: colon.map(|colon| &image[..colon]) }
+    }
+}
+
+/// Returns the whole words that the typed text can become.
+pub async fn words(typed: &str, docker: Docker) -> Option<Vec<String>> {
+    let TypedImage { member, repository } = TypedImage::read(typed);
+    let found: Vec<String> = if let Some(repository) = repository {
+        tags(repository, docker).await?.iter().map(|tag| format!("{repository}:{tag}")).collect()
+    } else {
+        let services = docker.services(None).await.ok()?;
+        let images = services.iter().filter_map(|service| ImageRef::parse(service.image()).ok());
+        let names: BTreeSet<String> = images.map(|image| format!("{}:", image.repository())).collect();
+        names.into_iter().collect()
+    };
+    Some(found.iter().map(|word| format!("{member}{word}")).filter(|word| word.starts_with(typed)).collect())
+}
+
+async fn tags(repository: &str, docker: Docker) -> Option<Vec<String>> {
+    let image = ImageRef::parse(repository).ok()?;
+    Some(Cluster::new(docker, operator_credentials()).tags(image.repository()).await.known()?.names.clone())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -212,5 +253,19 @@ mod tests {
             assert!(manual.contains(&format!(".SH PINNACE {}", verb.get_name().to_uppercase())), "{}", verb.get_name());
         }
         assert!(manual.contains("\\-\\-roll\\-back") && !manual.contains("(1)\n"));
+    }
+
+    #[test]
+    fn the_typed_text_is_a_member_a_repository_and_a_tag() {
+        for (text, member, repository) in [
+            ("", "", None),
+            ("ghcr.io/ac", "", None),
+            ("r:5000/app", "", None),
+            ("r:5000/app:1.", "", Some("r:5000/app")),
+            ("n1=nginx:", "n1=", Some("nginx")),
+        ] {
+            let read = TypedImage::read(text);
+            assert_eq!((read.member, read.repository), (member, repository), "{text}");
+        }
     }
 }

@@ -3,6 +3,5 @@
 pub(super) mod completion;
 pub(super) mod config;
 pub(super) mod demo;
-pub(super) mod image_completion;
 pub(super) mod replay;
 pub(super) mod sim;

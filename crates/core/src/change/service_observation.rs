@@ -1,19 +1,17 @@
 //! The observed state of a unit's service while the unit is being applied.
 
-mod engine_faults;
-mod one_shot;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::verdict::{UnitVerdict, waiting};
+use crate::check::rollout_end::monitor_time;
 use crate::id::NodeId;
 use crate::journal::Direction;
 use crate::swarm::{
-    Node, NodeState, RollbackOrigin, Service, ServiceMode, Task, TaskState, UpdateState, admits, candidates,
+    Node, NodeState, RestartCondition, RollbackOrigin, Service, ServiceMode, Task, TaskState, UpdateState, admits,
+    candidates, share_slot,
 };
-use crate::time::Time;
-use crate::time::span;
+use crate::time::{Time, span};
 
 /// The state of a spec's edited fields, relative to the unit's direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -261,5 +259,85 @@ impl UnitObservation<'_> {
     /// Returns whether a client requested the engine's rollback.
     pub(crate) fn is_asked_rollback(&self) -> bool {
         self.service.rollback() == Some(RollbackOrigin::Client)
+    }
+}
+
+// Tasks that an engine ended by itself: their end says nothing about the image.
+
+/// The time between the end of a task and the return of its engine, at most: the engine reports both when it connects.
+const TOGETHER: Duration = Duration::from_secs(10);
+/// The exit codes of containers that were stopped (SIGTERM) or killed (SIGKILL).
+const STOPPED: [i64; 2] = [143, 137];
+
+impl UnitObservation<'_> {
+    /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
+    pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
+        let host = self.host(task);
+        if self.ended_with_its_engine(task) || (task.was_interrupted() && task.lost_its_container()) {
+            return Some(format!("the engine on {host} restarted, which ended a task there"));
+        }
+        let fault = "`context canceled`, a fault of the engine and not of the image";
+        task.was_interrupted().then(|| format!("{host} broke off the start of a task itself ({fault})"))
+    }
+
+    /// Returns whether a restart of its engine killed a task. A second restart later counts as a failure: the image may be what
+    /// brings the engines down, as by using up the memory of their machines.
+    pub(crate) fn ended_with_its_engine(&self, task: &Task) -> bool {
+        let first = self.tasks.iter().filter_map(|other| self.killed_by_restart(other)).min();
+        self.killed_by_restart(task).zip(first).is_some_and(|(at, first)| at.since(first) <= TOGETHER)
+    }
+
+    /// Returns when a new task was killed, if its engine connected to the managers at about that time.
+    fn killed_by_restart(&self, task: &Task) -> Option<Time> {
+        let at = task.since.filter(|_| task.state == TaskState::Failed && self.is_new(task))?;
+        let connected = self.node(task)?.written?;
+        let is_killed = task.exit_code.is_some_and(|code| STOPPED.contains(&code));
+        (is_killed && at.since(connected).max(connected.since(at)) <= TOGETHER).then_some(at)
+    }
+}
+
+// Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
+
+impl UnitObservation<'_> {
+    /// Returns whether the service's tasks may end: true for jobs, and for a restart condition other than `any`.
+    fn ends(&self) -> bool {
+        self.service.mode.is_job() || self.service.restart != RestartCondition::Any
+    }
+
+    /// Returns whether a task may end as it did: a server's may not, whatever its restart condition.
+    pub(crate) fn may_end(&self, task: &Task) -> bool {
+        self.ends() && self.service.server_sign(task, self.tasks).is_none()
+    }
+
+    /// Returns whether every slot has run the target, or runs it.
+    pub(crate) fn has_run_to_its_end(&self) -> bool {
+        self.ends() && self.wanted().is_ok_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
+    }
+
+    /// Returns whether a task has completed, and stands for its slot. The engine does not run a slot again whose last task
+    /// has the present template, however old that is; of a job it runs all.
+    pub(crate) fn has_completed(&self, task: &Task) -> bool {
+        let is_kept = || {
+            let is_later = |other: &Task| other.created > task.created && share_slot(self.service, task, other);
+            !self.service.mode.is_job()
+                && task.desired != TaskState::Remove
+                && task.rest.as_ref().is_none_or(|rest| **rest == self.service.template)
+                && !self.tasks.iter().any(is_later)
+        };
+        task.state == TaskState::Complete && self.may_end(task) && (self.is_new(task) || is_kept())
+    }
+
+    /// Returns the new tasks of the target that completed as they may.
+    pub(crate) fn completed(&self) -> impl Iterator<Item = &Task> {
+        let is_it = |task: &&Task| task.state == TaskState::Complete && task.image == self.target && self.is_new(task);
+        self.tasks.iter().filter(is_it).filter(|task| self.may_end(task))
+    }
+
+    /// Says why the engine objects to a task that completed as it may.
+    pub(crate) fn describe_completion(&self) -> String {
+        format!(
+            "it exited with code 0, and within {} the engine counts that as a failure",
+            span(monitor_time(&self.service.policy))
+        )
     }
 }

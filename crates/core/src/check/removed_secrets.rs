@@ -1,4 +1,7 @@
 //! The check that the secrets and configs of a spec exist: the engine refuses to store a spec that names a removed one.
+//!
+//! They are looked up only for a service that was rolled back. The engine removes nothing that a present spec names and
+//! checks every posted spec, so only a rollback brings one in unchecked.
 
 use crate::check::image_check_input::subject;
 use crate::finding::{Code, Finding, Severity};

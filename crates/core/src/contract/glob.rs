@@ -1,4 +1,6 @@
 //! Glob patterns for paths, where `*` stops at a `/`, and for texts, where it does not.
+//!
+//! `fast-glob` matches them: it needs no engine of regular expressions, and can say what is wrong with a pattern.
 
 use fast_glob::{ErrorKind, glob_match, validate};
 

@@ -8,10 +8,7 @@ mod external_deploy;
 mod external_event;
 mod group_history;
 mod known_events;
-mod liveness;
 pub mod local_log;
-mod operator_command_log;
-mod operator_name;
 mod prune;
 mod slot;
 mod watched_time;
@@ -23,11 +20,11 @@ pub use external_event::{EventService, ExternalEvent, ExternalEventKind, Service
 pub use group_history::{ChangeEntry, GroupHistory, OwnerState, UnreadableRecord};
 pub use known_events::unknown_events;
 pub(crate) use known_events::{KnownEvents, add_events};
-pub use liveness::{STILL, SlotIdleTimer};
-pub use operator_command_log::{OperatorCommandEntry, TAKEOVER};
-pub use operator_name::operator_name;
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
+pub use slot::operator_name;
 pub use slot::{ChangeSlot, SlotContent, slot_name};
+pub use slot::{OperatorCommandEntry, TAKEOVER};
+pub use slot::{STILL, SlotIdleTimer};
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
 use serde::{Deserialize, Serialize};

@@ -1,10 +1,12 @@
 //! Slots: the mutable part of a change in the journal.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, UnitState, UpdateIntent, VERSION};
 use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
+use crate::sanitize::clean;
 use crate::swarm::GroupKey;
 use crate::time::Time;
 
@@ -193,4 +195,156 @@ pub(crate) fn truncated(text: &str, most: usize) -> String {
         end -= 1;
     }
     text[..end].to_owned()
+}
+
+// The orders that a slot names: who pressed what, and who took the change over. Every manager reads them with the slot, also
+// while the change runs.
+
+/// The label with the newest orders.
+const LABEL: &str = "pinnace.orders";
+/// The number of orders that are kept.
+const MOST: usize = 8;
+/// The most characters of an operator's name.
+const NAME: usize = 80;
+/// The word for a takeover.
+pub const TAKEOVER: &str = "take over";
+
+/// An order of an operator to a change.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OperatorCommandEntry {
+    /// The time of the order, by the clock of the operator's machine.
+    pub at: Time,
+    /// The order, in the words of the console, such as `roll back`; or `take over`.
+    pub order: String,
+    /// The operator who gave it.
+    pub by: String,
+}
+
+impl SlotContent {
+    /// Returns the newest orders, the oldest first; none if the label cannot be read.
+    pub fn orders(&self) -> Vec<OperatorCommandEntry> {
+        let read = |line: &str| {
+            let mut parts = line.splitn(3, '/');
+            let at = Time(parts.next()?.parse().ok()?);
+            Some(OperatorCommandEntry { at, order: parts.next()?.to_owned(), by: parts.next()?.to_owned() })
+        };
+        self.extra.get(LABEL).into_iter().flat_map(|text| text.split('|')).filter_map(read).collect()
+    }
+
+    /// Adds an order, and drops the oldest if there are too many.
+    pub fn add_order(&mut self, order: OperatorCommandEntry) {
+        let mut all = self.orders();
+        all.push(order);
+        let newest = all.split_off(all.len().saturating_sub(MOST));
+        let line = |one: &OperatorCommandEntry| {
+            let by: String = one.by.replace('|', " ").chars().take(NAME).collect();
+            format!("{}/{}/{by}", one.at.0, one.order)
+        };
+        self.extra.insert(LABEL.to_owned(), newest.iter().map(line).collect::<Vec<_>>().join("|"));
+    }
+}
+
+/// Returns a short name for an operator as the journal describes one: the user who called `sudo`, else the user.
+pub fn operator_name(by: &str) -> String {
+    let behind = by.split_once("(sudo by ").map(|(_, rest)| rest);
+    clean(behind.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())
+}
+
+/// The time without a slot write after which the owner shows no sign of life.
+pub const STILL: Duration = Duration::from_secs(30);
+/// The longest response time of a read that counts; a slower or failed read restarts the wait.
+pub(crate) const PROMPT: Duration = Duration::from_secs(2);
+
+/// The time for which a slot's version index did not move, counted only between reads that were answered
+/// promptly.
+///
+/// While the swarm takes no writes, a live owner looks the same. The verdict is therefore "no sign of
+/// life", never "dead".
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SlotIdleTimer {
+    index: u64,
+    since: Option<Duration>,
+}
+
+impl SlotIdleTimer {
+    /// Applies a read of the slot, and returns whether the index has not moved for [`STILL`].
+    ///
+    /// `asked` and `answered` are the times of the request and of the answer, by a local clock that
+    /// includes suspension, like the boot clock.
+    pub fn read(&mut self, index: u64, asked: Duration, answered: Duration) -> bool {
+        if answered.saturating_sub(asked) > PROMPT {
+            self.since = None;
+            return false;
+        }
+        if self.index != index {
+            (self.index, self.since) = (index, None);
+        }
+        // The index is known to be unchanged from the first answer to the latest request.
+        let since = *self.since.get_or_insert(answered);
+        asked.saturating_sub(since) >= STILL
+    }
+
+    /// Applies a failed read: the wait starts again with the next one.
+    pub fn failed(&mut self) {
+        self.since = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    use crate::journal::ChangeSlot;
+
+    #[test]
+    fn the_newest_orders_are_kept_as_given() {
+        let slot = ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.4", &std::collections::BTreeMap::new()).unwrap();
+        let mut labels = slot.labels;
+        assert_eq!(labels.orders(), []);
+        for nth in 0..10 {
+            let by = if nth == 9 { "ann | x/y on host".to_owned() } else { "b".repeat(200) };
+            labels.add_order(OperatorCommandEntry { at: Time(nth), order: "roll back".into(), by });
+        }
+        let orders = labels.orders();
+        assert_eq!((orders.len(), orders[0].at, orders[0].by.len()), (8, Time(2), 80));
+        assert_eq!((&*orders[7].order, &*orders[7].by), ("roll back", "ann   x/y on host"));
+        assert!(labels.extra[LABEL].len() < 1000);
+    }
+
+    #[test]
+    fn a_person_has_a_short_name() {
+        for (by, name) in [
+            ("ann on mgr-1", "ann"),
+            ("root (sudo by ann) from 10.1.2.3 on mgr-1, begun by bob on mgr-2", "ann"),
+            ("root (sudo by ann, ssh from 10.1.2.3) on mgr-1", "ann"),
+            ("", ""),
+        ] {
+            assert_eq!(operator_name(by), name, "{by}");
+        }
+    }
+
+    /// Each read is (second of the request, milliseconds to the answer, index); index 0 is a failed read.
+    /// The result is the second of the verdict.
+    #[test]
+    fn only_time_between_two_prompt_reads_counts() {
+        let every = |from: u64, to: u64| (from..=to).map(|second| (second, 10, 7));
+        let verdict = |reads: Vec<(u64, u64, u64)>| {
+            let mut still = SlotIdleTimer::default();
+            reads.into_iter().find_map(|(second, takes, index)| {
+                let asked = Duration::from_secs(second);
+                if index == 0 {
+                    still.failed();
+                    return None;
+                }
+                still.read(index, asked, asked + Duration::from_millis(takes)).then_some(second)
+            })
+        };
+        assert_eq!(verdict(every(0, 60).collect()), Some(31), "not 30 s after the first answer until then");
+        assert_eq!(verdict(vec![(0, 10, 7), (40, 10, 7)]), Some(40), "two reads are enough");
+        assert_eq!(verdict(every(0, 20).chain([(21, 0, 0)]).chain(every(22, 60)).collect()), Some(53));
+        assert_eq!(verdict(every(0, 20).chain([(21, 2001, 7)]).chain(every(24, 60)).collect()), Some(55));
+        assert_eq!(verdict(every(0, 20).chain([(21, 10, 8)]).chain(every(22, 60)).collect()), Some(53), "it moved");
+        assert_eq!(verdict((0..60).map(|second| (second, 10, second)).collect()), None, "it beats");
+        assert_eq!(verdict((0..20).map(|at| (at * 3, 2500, 7)).collect()), None, "nothing counts while reads are slow");
+    }
 }

@@ -4,15 +4,16 @@
 //! The engine counts a node by the first filter that refuses it, and says neither which node nor by how much. Both follow
 //! from its nodes, services and tasks. What does not follow from them is not known, and is never called a fit.
 
-mod addresses;
 mod conditions;
-mod reason;
 mod remedies;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 use crate::id::{NodeId, ServiceId};
 use crate::plan::plural;
+use crate::sanitize::quoted;
 use crate::swarm::{
     HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState,
 };
@@ -53,7 +54,7 @@ impl PendingReason {
     /// Returns the engine's reason; it gives none for a task that waits for an address.
     pub fn describe(&self) -> &str {
         match self.engine.as_str() {
-            "" if self.computed == addresses::REASON => addresses::REASON,
+            "" if self.computed == REASON => REASON,
             "" => "no reason given yet",
             engine => engine,
         }
@@ -61,7 +62,7 @@ impl PendingReason {
 
     /// Returns whether the engine gives another reason than the computed one.
     pub fn is_contradicted(&self) -> bool {
-        !self.engine.is_empty() && !reason::are_equal(&self.engine, &self.computed)
+        !self.engine.is_empty() && !are_equal(&self.engine, &self.computed)
     }
 }
 
@@ -165,11 +166,11 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
         if pending.is_empty() && !has_no_node { Vec::new() } else { remedies::find(&input, &judged, has_no_node) };
     let mut notes = input.notes(&pending, &judged, unread);
     if !new.is_empty() {
-        let computed = addresses::REASON.to_owned();
+        let computed = REASON.to_owned();
         pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed });
         pending.sort_by_key(|reason| Reverse(reason.tasks));
-        notes.insert(0, addresses::NOTE.to_owned());
-        remedies.insert(0, addresses::remedy(world, service));
+        notes.insert(0, NOTE.to_owned());
+        remedies.insert(0, remedy(world, service));
     }
     let nodes = judged.into_iter().map(|judged| input.suitability(&judged, &conditions)).collect();
     PlacementDiagnosis { pending, has_no_node, conditions, nodes, notes, remedies }
@@ -240,8 +241,8 @@ impl PlacementInput<'_> {
             // The task of a global service has its node from the start.
             let own = task.node.as_ref().and_then(|id| judged.iter().find(|judged| judged.node.id == *id));
             let computed = match own {
-                Some(judged) => judged.refusals.first().map(|first| reason::part(first, 1)).unwrap_or_default(),
-                None => reason::of_all(judged.iter().map(|judged| judged.refusals.first())),
+                Some(judged) => judged.refusals.first().map(|first| part(first, 1)).unwrap_or_default(),
+                None => of_all(judged.iter().map(|judged| judged.refusals.first())),
             };
             let same = |known: &&mut PendingReason| known.engine == task.error && known.computed == computed;
             match reasons.iter_mut().find(same) {
@@ -296,6 +297,78 @@ impl PlacementInput<'_> {
             checks,
         }
     }
+}
+
+// Tasks that stay `new`: a task gets an address in each of its networks before the scheduler sees it.
+
+const REASON: &str = "no network address yet";
+
+const NOTE: &str = "a task stays in state New until it has an address in each of its networks, whatever room the \
+                               nodes have; only the leader's log says why it gets none";
+
+/// Proposes more addresses in the networks of a service.
+fn remedy(world: &World, service: &Service) -> PlacementRemedy {
+    let own = service.names.networks.iter().map(|id| world.network_name(id).flatten().unwrap_or(id));
+    let mut networks: Vec<String> = own.map(str::to_owned).collect();
+    let command = match networks.as_slice() {
+        [one] if !service.uses_ingress() => {
+            format!(
+                "docker service update --network-rm {} --network-add NETWORK {}",
+                quoted(one),
+                quoted(&service.name)
+            )
+        }
+        _ => String::new(),
+    };
+    networks.extend(service.uses_ingress().then(|| "ingress".to_owned()));
+    let text = format!(
+        "network {} likely has no free address: run fewer tasks in it, or move the service to one with a larger subnet",
+        networks.join(" or ")
+    );
+    PlacementRemedy { action: RemedyAction::Other, text, command }
+}
+
+// The engine's sentences about tasks that no node fits. The words are those of swarmkit's `scheduler` package: each filter
+// counts the nodes that it is the first to refuse.
+
+/// Returns the engine's words for a number of nodes that are refused for the same reason.
+fn part(refusal: &Refusal, count: usize) -> String {
+    let nodes = if count == 1 { "1 node".to_owned() } else { format!("{count} nodes") };
+    match refusal {
+        Refusal::Unavailable => format!("{nodes} not available for new tasks"),
+        Refusal::Resources(_) => format!("insufficient resources on {nodes}"),
+        Refusal::Plugin(_) => format!("missing plugin on {nodes}"),
+        Refusal::Constraint(_) => format!("scheduling constraints not satisfied on {nodes}"),
+        Refusal::Platform => format!("unsupported platform on {nodes}"),
+        Refusal::HostModePort(_) => format!("host-mode port already in use on {nodes}"),
+        Refusal::MaxPerNode(_) => "max replicas per node limit exceed".to_owned(),
+    }
+}
+
+/// Returns the engine's sentence for a swarm whose nodes are first refused for these reasons; empty if one is not
+/// refused.
+fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
+    let mut counts: Vec<(&Refusal, usize)> = Vec::new();
+    for refusal in first {
+        let Some(refusal) = refusal else { return String::new() };
+        match counts.iter_mut().find(|(known, _)| discriminant(*known) == discriminant(refusal)) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((refusal, 1)),
+        }
+    }
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let parts: Vec<String> = counts.into_iter().map(|(refusal, count)| part(refusal, count)).collect();
+    format!("no suitable node ({})", parts.join("; "))
+}
+
+/// Returns whether two sentences say the same. The engine leaves the order of parts with equal counts open.
+fn are_equal(one: &str, other: &str) -> bool {
+    split(one) == split(other)
+}
+
+fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
+    let inner = sentence.strip_prefix("no suitable node (").and_then(|rest| rest.strip_suffix(')'));
+    (inner.is_some(), inner.unwrap_or(sentence).split("; ").collect())
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! [`FactQuery`](crate::registry::FactQuery)s; a draft with wants cannot be applied.
 
 mod concurrent_changes;
-mod consent;
 mod edits;
 mod freshness;
 mod goal;

@@ -1,4 +1,8 @@
 //! The operator's options for a plan: order, credentials, update order, allowed errors.
+//!
+//! The plan decides whose credentials an update sends: a header replaces those stored in the service, which cannot be read
+//! back. Start-first edits the whole update policy: with the order alone, engine 20.10 stores a parallelism of 0 and replaces
+//! all tasks at once.
 
 use std::collections::BTreeSet;
 

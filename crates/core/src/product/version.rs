@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use super::table::PRODUCTS;
 use super::{DataStep, Product, Upgrade, name_words};
 use crate::image::ImageRef;
+use crate::image_tag::TagScheme;
 use crate::image_tag::Version;
 use crate::registry::ImageInfo;
 use crate::release::Release;
-use crate::tag_scheme::TagScheme;
 
 /// The label that holds an image's version (OCI image-spec, annotations).
 const VERSION_LABEL: &str = "org.opencontainers.image.version";

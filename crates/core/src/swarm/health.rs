@@ -2,30 +2,29 @@
 //!
 //! The engine counts a task as running whatever its image is and even if its node is down. It calls a rollout
 //! `completed` in a crash loop, and `updating` while a task can never be scheduled.
+//!
+//! Errors and crash loops count only for the present image and template: an older image's error beside a healthy deploy would
+//! be read as its cause.
 
-mod counts;
 mod crashes;
 mod exits;
-mod no_node;
-mod node_loss;
-mod replacement;
-mod stalls;
 mod state;
 mod trouble_start;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::task_slots::{TaskSlotKey, slot_key, tasks_by_slot};
+use crashes::is_current;
+
+use super::task::{TaskSlotKey, slot_key, tasks_by_slot};
 use crate::id::NodeId;
-use crate::swarm::{Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
-use crate::time::Time;
+use crate::swarm::{
+    Availability, Node, NodeState, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState, candidates,
+};
+use crate::time::{Time, span};
 
 pub(crate) use crashes::has_crashed;
-use crashes::is_current;
 pub use crashes::{CrashCount, CrashSeries};
-pub(crate) use stalls::STUCK;
-use stalls::is_awaited;
 pub use state::HealthState;
 pub(crate) use trouble_start::{TroubleStart, trouble_start};
 
@@ -438,13 +437,234 @@ impl<'a> HealthInput<'a> {
     }
 }
 
+impl HealthInput<'_> {
+    fn is_job(&self) -> bool {
+        matches!(self.service.mode, ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob)
+    }
+
+    fn running(&self) -> u64 {
+        if self.is_job() {
+            // Tasks of a job should complete, so no list of running tasks has them.
+            let lost = self.tasks.iter().filter(|task| task.state == TaskState::Running && self.on_down_node(task));
+            return self.service.running.unwrap_or(0).saturating_sub(lost.count() as u64);
+        }
+        if self.tasks.is_empty() {
+            // The engine counts tasks that it is stopping.
+            let wants_none = self.service.mode == ServiceMode::Global && self.service.desired == Some(0);
+            return if wants_none { 0 } else { self.service.running.unwrap_or(0) };
+        }
+        self.wanted().filter(|task| self.is_running(task)).count() as u64
+    }
+
+    /// Counts the running tasks with the spec's image; `None` if no task was read, and for a job, whose tasks all have it.
+    fn fresh(&self) -> Option<u64> {
+        let image = self.service.image();
+        (!self.tasks.is_empty() && !self.is_job())
+            .then(|| self.wanted().filter(|task| self.is_running(task) && task.image == image).count() as u64)
+    }
+
+    fn desired(&self, running: u64) -> u64 {
+        match self.service.mode {
+            ServiceMode::Replicated(replicas) => replicas,
+            ServiceMode::ReplicatedJob(wanted) => {
+                let left = wanted.saturating_sub(self.service.completed.unwrap_or(0));
+                self.service.desired.unwrap_or(running).min(left)
+            }
+            ServiceMode::Global => match self.nodes_in_use() {
+                0 => self.service.desired.unwrap_or(running),
+                nodes => nodes,
+            },
+            _ => self.service.desired.unwrap_or(running),
+        }
+    }
+
+    /// Counts the nodes on which a task of a global service runs, waits or was given up. The engine's own count leaves
+    /// out tasks that wait for their restart delay, and nodes on which the restart policy gave up, so that a service in
+    /// trouble would look like one that wants nothing; and it counts a node twice while an update starts the new task
+    /// first.
+    fn nodes_in_use(&self) -> u64 {
+        let delay = self.service.restart_delay + RECOVERED;
+        let waits = |task: &&Task| {
+            let is_new = task.created.is_none_or(|created| self.now.since(created) < delay);
+            let takes = task.node.as_ref().and_then(|id| self.nodes.get(id)).is_none_or(Node::takes_tasks);
+            task.desired == TaskState::Ready && !task.state.is_over() && is_new && takes
+        };
+        let waiting = self.tasks.iter().filter(waits);
+        let given_up = self.newest_per_slot().filter(|task| self.is_given_up(task));
+        waiting.chain(self.wanted()).chain(given_up).map(|task| &task.node).collect::<BTreeSet<_>>().len() as u64
+    }
+
+    /// Returns whether the newest task of a node ended on its own and has no successor, although the node may run one.
+    fn is_given_up(&self, newest: &Task) -> bool {
+        let node = newest.node.as_ref().and_then(|id| self.nodes.get(id)).filter(|node| node.takes_tasks());
+        let has_ended =
+            newest.state.is_failure() || has_crashed(self.service, newest) || self.server_sign(newest).is_some();
+        has_ended && self.is_current(newest) && !candidates(self.service, node.into_iter()).is_empty()
+    }
+}
+
+// Global services that no node may run. The engine makes no task for them, and counts 0 of 0.
+
+impl HealthInput<'_> {
+    /// Describes why a global service can have no task; `None` if it can, for other services, and before the nodes are known.
+    fn no_node(&self) -> Option<String> {
+        if !matches!(self.service.mode, ServiceMode::Global | ServiceMode::GlobalJob) || self.nodes.is_empty() {
+            return None;
+        }
+        let nodes = candidates(self.service, self.nodes.values());
+        if nodes.iter().any(|node| node.takes_tasks()) {
+            return None;
+        }
+        let standing = |node: &Node| match node.state {
+            NodeState::Ready => node.availability.label().to_owned(),
+            _ => node.state.to_string(),
+        };
+        let why = match nodes.as_slice() {
+            [] => format!("none satisfies {}", self.service.constraints.join(" and ")),
+            [node] => format!("{} is {}", node.hostname, standing(node)),
+            _ => format!("none of its {} nodes is ready and active", nodes.len()),
+        };
+        Some(crate::sanitize::clean(&format!("runs on no node: {why}")))
+    }
+}
+
+impl HealthInput<'_> {
+    fn on_down_node(&self, task: &Task) -> bool {
+        let node = task.node.as_ref().and_then(|id| self.nodes.get(id));
+        node.is_some_and(|node| node.state == NodeState::Down)
+    }
+
+    /// Returns whether a task was lost with its node: nobody knows whether it runs.
+    fn is_lost(&self, task: &Task) -> bool {
+        !task.state.is_over() && self.on_down_node(task)
+    }
+
+    /// Returns the trouble that a service with lost tasks has for another reason: its tasks also fail on nodes that are up. A
+    /// failure before the lost task of the same slot is over.
+    fn own_trouble(&self) -> Option<HealthState> {
+        let is_own = |task: &&Task| task.failed() && self.is_current(task) && !self.on_down_node(task);
+        if !self.tasks.iter().any(|task| is_own(&task)) {
+            return None;
+        }
+        let since_loss = self.slots.iter().flat_map(|tasks| {
+            let lost = tasks.iter().position(|task| self.is_lost(task)).unwrap_or(tasks.len());
+            tasks.iter().copied().take(lost)
+        });
+        let tasks: Vec<Task> = since_loss.filter(|task| !self.on_down_node(task)).cloned().collect();
+        let rest = HealthInput::new(self.service, &tasks, self.nodes, self.now, self.stuck);
+        rest.loops(false).or_else(|| rest.newest_ended_badly().then_some(HealthState::Failing))
+    }
+
+    /// Returns the nodes whose loss explains missing tasks: in a slot without a running task, the newest task that was
+    /// placed and did not fail was on a node that is down or drained.
+    fn left(&self) -> Vec<NodeId> {
+        let lost = |tasks: &Vec<&Task>| {
+            if tasks.iter().any(|task| self.is_running(task) && task.desired == TaskState::Running) {
+                return None;
+            }
+            let newest = tasks.iter().find(|task| task.node.is_some() && task.desired != TaskState::Running)?;
+            let node = self.nodes.get(newest.node.as_ref()?)?;
+            let gone = node.state == NodeState::Down || node.availability == Availability::Drain;
+            (gone && !newest.state.is_failure()).then(|| node.id.clone())
+        };
+        let nodes: BTreeSet<NodeId> = self.slots.iter().filter_map(lost).collect();
+        nodes.into_iter().collect()
+    }
+}
+
+impl HealthInput<'_> {
+    /// Returns whether every task that is missing went, or was asked for, only just now.
+    fn is_replacing(&self) -> bool {
+        let is_recent = |at: Option<Time>| at.is_some_and(|at| self.now.since(at) < STALLED);
+        let is_up = |task: &&Task| task.desired == TaskState::Running && self.is_running(task);
+        let missing = self.slots.iter().filter(|tasks| !tasks.iter().any(is_up));
+        let mut since = missing.map(|tasks| {
+            let waiting = tasks.iter().filter(|task| !task.state.is_over() && !self.is_running(task));
+            let asked = waiting.filter_map(|task| task.created).min();
+            asked.or_else(|| tasks.iter().filter_map(|task| task.since).max())
+        });
+        // The list of running tasks arrives before the history, which has the others. Only a service that always replaces its
+        // tasks surely has others.
+        self.service.restart == RestartCondition::Any && since.all(is_recent)
+    }
+}
+
+// Waits that have lasted too long. The engine has no deadline: it calls a rollout `updating` for as long as a task waits.
+
+/// The default time that a service may wait without progress before it is stuck.
+pub(crate) const STUCK: Duration = Duration::from_secs(120);
+
+/// The number of ended tasks in a slot from which the engine may have forgotten earlier ones.
+const KEPT: usize = 4;
+
+impl HealthInput<'_> {
+    /// Returns whether a slot has waited for a task, or a rollout for its next step, for the stuck time.
+    fn is_stuck(&self) -> bool {
+        self.slots.iter().any(|tasks| self.is_slot_stuck(tasks)) || self.idle_rollout().is_some()
+    }
+
+    fn is_slot_stuck(&self, tasks: &[&Task]) -> bool {
+        let is_up = |task: &&Task| task.desired <= TaskState::Complete && self.is_running(task);
+        if !tasks.iter().any(|task| is_awaited(task)) {
+            return false;
+        }
+        // Beside an old task nothing is missing, so the new one may use the start period of its health check too.
+        let grace =
+            if tasks.iter().any(is_up) { self.service.health_start.unwrap_or_default() } else { Duration::ZERO };
+        self.waits_since(tasks).is_some_and(|since| self.now.since(since) >= self.stuck + grace)
+    }
+
+    /// Returns since when no new task of a slot has come up. An edit that replaces a waiting task does not end the wait.
+    fn waits_since(&self, tasks: &[&Task]) -> Option<Time> {
+        let tries = tasks.iter().take_while(|task| !self.may_have_run(task));
+        let (count, first) = (tries.clone().count(), tries.last()?);
+        let has_forgotten = tasks.iter().skip(count).all(|task| !task.state.is_over()) && count >= KEPT;
+        match tasks.get(count) {
+            Some(_) if has_forgotten => {
+                self.service.update.as_ref().and_then(|update| update.started).or(first.created)
+            }
+            None if has_forgotten => self.service.created,
+            Some(last) if has_crashed(self.service, last) || self.server_sign(last).is_some() => last.since,
+            _ => first.created,
+        }
+    }
+
+    /// Returns whether a task came up, or nothing says that it did not.
+    fn may_have_run(&self, task: &Task) -> bool {
+        match task.state {
+            TaskState::Rejected => false,
+            TaskState::Failed => task.message != "starting",
+            // A task has its container already while it waits for the restart delay.
+            TaskState::Shutdown => task.exit_code.is_some() && task.lifetime() >= self.service.restart_delay + LIVED,
+            _ => task.state >= TaskState::Running,
+        }
+    }
+
+    /// Describes a rollout that has old tasks left, and has done nothing for the stuck time beyond its own delay.
+    fn idle_rollout(&self) -> Option<String> {
+        let update = self.service.update.as_ref().filter(|update| update.state.is_in_progress())?;
+        let old = self.wanted().filter(|task| !self.is_current(task) && !task.state.is_over()).count();
+        let moved = self.tasks.iter().filter_map(|task| task.since).chain(update.started).max()?;
+        let (policy, idle) = (&self.service.policy, self.now.since(moved));
+        let delay = if self.service.rollback().is_some() { policy.rollback_delay } else { policy.delay };
+        let is_late = idle >= delay + policy.monitor + self.stuck;
+        (old > 0 && is_late).then(|| format!("the rollout has replaced no task for {}; {old} left", span(idle)))
+    }
+}
+
+/// Returns whether the swarm wants a task to start, now or after a delay.
+fn is_awaited(task: &Task) -> bool {
+    task.desired <= TaskState::Complete && task.state < TaskState::Running
+}
+
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
     use std::sync::Arc;
 
     use super::*;
     use crate::sample;
-    use crate::swarm::{Availability, NodeState, UpdateStatus};
+    use crate::swarm::{Availability, HealthState, NodeState, STUCK, Service, ServiceMode, UpdateStatus, assess};
 
     fn judge(service: &Service, tasks: &[Task], nodes: &[Node]) -> HealthState {
         let nodes = nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
@@ -842,5 +1062,42 @@ mod tests {
             let health = assess(&service, &tasks, &nodes, sample::NOW, STUCK);
             assert_eq!((health.state, health.error.unwrap().text.as_str()), (state, error), "{tasks:#?}");
         }
+    }
+
+    #[test]
+    fn a_task_that_is_replaced_beside_others_is_trouble_only_if_that_takes_long() {
+        let two = Service { mode: ServiceMode::Replicated(2), ..sample::service("web", "reg/web:1") };
+        let task = |slot, state, ago: i64| Task {
+            slot: Some(slot),
+            created: Some(Time(sample::NOW.0 - ago * 1000)),
+            ..sample::task(&format!("{slot}-{ago}"), &two, "a", state, ago)
+        };
+        let up = task(1, TaskState::Running, 900);
+        let done = |ago| Task {
+            desired: TaskState::Shutdown,
+            created: Some(Time(sample::NOW.0 - 900_000)),
+            ..task(2, TaskState::Complete, ago)
+        };
+        // It waits for the restart delay.
+        let next = |ago| Task { desired: TaskState::Ready, ..task(2, TaskState::Ready, ago) };
+        let refused = Task { error: "no suitable node".into(), ..task(2, TaskState::Pending, 5) };
+        let node = sample::node("a");
+        let nodes = BTreeMap::from([(node.id.clone(), node)]);
+        for (tasks, state, seconds) in [
+            (vec![up.clone(), done(5), next(5)], HealthState::Starting, Some(5)),
+            (vec![up.clone(), done(5), next(5), task(3, TaskState::Pending, 60)], HealthState::Pending, Some(60)),
+            (vec![up.clone(), done(5), refused], HealthState::Pending, Some(5)),
+            // The list of running tasks arrives before the history that says since when one is missing.
+            (vec![up], HealthState::Starting, None),
+        ] {
+            let health = assess(&two, &tasks, &nodes, sample::NOW, STUCK);
+            let since = health.since.map(|since| sample::NOW.since(since).as_secs());
+            assert_eq!((health.state, since), (state, seconds), "{tasks:#?}");
+        }
+        assert_eq!(
+            assess(&two, &[done(5), next(5)], &nodes, sample::NOW, STUCK).state,
+            HealthState::Restarting,
+            "none runs"
+        );
     }
 }

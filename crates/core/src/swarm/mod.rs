@@ -7,17 +7,22 @@ mod database;
 mod editable_fields;
 mod group;
 mod health;
-mod node_names;
 mod placement;
 mod revisions;
 mod servers;
 mod spec_difference;
 mod spec_names;
 mod task;
-mod task_outcome;
-mod task_slots;
 mod tasks_ended_by_scaling;
-mod template_parts;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::image::Platform;
+use super::time::Time;
+use crate::id::{NodeId, ServiceId};
 
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
 pub(crate) use database::{Database, MemberRole};
@@ -29,7 +34,6 @@ pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, S
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
 pub(crate) use health::{STUCK, TroubleStart, assess, has_crashed, trouble_start};
-pub(crate) use node_names::NodeNames;
 pub use placement::{
     EnginePlugin, HostModePort, NodeDescription, NodeLoads, OwnTasks, Refusal, ResourceKind, Resources, Shortage,
     TaskNeeds, candidates,
@@ -37,22 +41,13 @@ pub use placement::{
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
+pub use spec_difference::{TemplatePart, TemplateParts};
 pub use spec_names::{NameList, SpecNames};
+pub use task::is_about_image;
+pub use task::share_slot;
+pub(crate) use task::tasks_by_slot;
 pub use task::{RestartLimit, Task};
-pub use task_outcome::is_about_image;
-pub use task_slots::share_slot;
-pub(crate) use task_slots::tasks_by_slot;
 pub(crate) use tasks_ended_by_scaling::scale_down;
-pub use template_parts::{TemplatePart, TemplateParts};
-
-use std::collections::BTreeMap;
-use std::time::Duration;
-
-use serde::{Deserialize, Serialize};
-
-use super::image::Platform;
-use super::time::Time;
-use crate::id::{NodeId, ServiceId};
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -375,3 +370,29 @@ pub enum RollbackOrigin {
 pub(crate) const SETTLED: Duration = Duration::from_secs(10);
 /// The run time from which a run outweighs failures of the same image.
 pub(crate) const LONG_RUN: Duration = Duration::from_secs(300);
+
+/// The number of characters of a node's id that are shown beside a shared host name.
+const SHORT: usize = 6;
+
+/// The names of a swarm's nodes: the host name, followed by the start of the id where several nodes share it, as after
+/// cloning a machine.
+pub(crate) struct NodeNames<'a> {
+    shared: BTreeSet<&'a str>,
+}
+
+impl<'a> NodeNames<'a> {
+    /// Collects the host names that several of the nodes have.
+    pub fn new(nodes: impl Iterator<Item = &'a Node>) -> Self {
+        let mut seen = BTreeSet::new();
+        Self { shared: nodes.map(|node| node.hostname.as_str()).filter(|name| !seen.insert(*name)).collect() }
+    }
+
+    /// Returns the name of a node.
+    pub fn of(&self, node: &Node) -> String {
+        if !self.shared.contains(node.hostname.as_str()) {
+            return node.hostname.clone();
+        }
+        let id: String = node.id.chars().take(SHORT).collect();
+        format!("{} ({id})", node.hostname)
+    }
+}

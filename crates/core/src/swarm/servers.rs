@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::task_slots::share_slot;
+use super::task::share_slot;
 use super::{Service, Task, TaskState};
 use crate::image::ImageRef;
 use crate::product::Product;

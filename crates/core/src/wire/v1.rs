@@ -1,35 +1,26 @@
 //! Version 1 of the JSON formats: plan, record, status, history and image information.
 
-mod external_records;
-mod history_event;
 mod image_search;
 mod inspect;
-mod journal_report;
-mod log_line;
-mod node;
 mod pending;
-mod several_clusters;
 
 use serde::{Deserialize, Serialize};
 
-pub use external_records::{ExternalDeployEntry, ExternalDeployReport};
-pub use history_event::{HistoryCommand, HistoryExternalEvent, TimelineEvent};
-pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
-pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage};
-pub use journal_report::{JournalFaultEntry, JournalFaultReport};
-pub use log_line::LogLineOutput;
-pub use node::{StatusCondition, WhyMissingTasks, WhyMovedTask, WhyNode};
-pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
-pub use several_clusters::{ClusterLine, ClusterOutput, SeveralClustersOutput};
+use crate::history::TimelineEntry;
+use crate::id::ChangeId;
+use crate::image::Digest;
+use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
+use crate::swarm::SpecDifference;
+use crate::time::Time;
 
 pub use crate::plan::{
     CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, TaskImpact, UnitAction,
     UnknownKeys,
 };
-
-use crate::id::ChangeId;
-use crate::image::Digest;
-use crate::time::Time;
+pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
+pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage};
+pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
+pub use pending::{StatusCondition, WhyMissingTasks, WhyMovedTask, WhyNode};
 
 /// The output of `pinnace status --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -220,4 +211,227 @@ pub struct HistoryUnit {
     pub value_after: Option<String>,
     /// The state of the unit: `untouched`, `updating`, `done`, `rolling-back`, `rolled-back`, `failed` or `superseded`.
     pub outcome: String,
+}
+
+// Records of images that other clients deployed: the output of `pinnace record --json`, and a part of `pinnace history --json`.
+
+/// A service with the image that it was observed to run without trouble.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExternalDeployEntry {
+    /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
+    pub group: String,
+    /// The service's name, with the stack's prefix where it has one.
+    pub service: String,
+    /// The member of the group that the service belongs to.
+    pub member: String,
+    /// The host names that it ran on, joined by commas.
+    pub node: String,
+    /// The image reference in the service's spec.
+    pub image: String,
+    /// The digest in the reference; `null` if it had only a tag.
+    pub digest: Option<Digest>,
+    /// The time of the observation, by the clock of the machine that recorded it.
+    pub at: Option<Time>,
+    /// The operator who recorded it.
+    pub by: String,
+}
+
+/// The output of `pinnace record --json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExternalDeployReport {
+    /// The services that were recorded now, because their image was not known yet.
+    pub recorded: Vec<ExternalDeployEntry>,
+    /// The names of services whose image is not known, but which have not run without trouble for long enough.
+    pub unstable: Vec<String>,
+}
+
+/// The output of `pinnace journal check --json` and `pinnace journal repair --json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalFaultReport {
+    /// The faulty entries, by the names of their configs; empty if the journal is sound.
+    pub faults: Vec<JournalFaultEntry>,
+}
+
+/// A faulty entry in [`JournalFaultReport`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalFaultEntry {
+    /// The name of the Docker config.
+    pub config: String,
+    /// The fault.
+    pub problem: String,
+    /// The harm that it does.
+    pub harm: String,
+    /// The repair: `remove`, `restore` (the record is written again from the local log) or `keep`.
+    pub repair: String,
+    /// The advice, if the entry is kept.
+    pub hint: Option<String>,
+    /// Set once the repair was carried out.
+    pub is_repaired: bool,
+}
+
+/// A line of `pinnace logs --json`; each is an object on a line of its own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogLineOutput {
+    /// The time of the line; `null` if it has none.
+    pub at: Option<Time>,
+    /// The name of the service.
+    pub service: String,
+    /// The slot of the task; `null` for a global service.
+    pub slot: Option<u64>,
+    /// The host name of the task's node; `null` if it is not known.
+    pub node: Option<String>,
+    /// The id of the task.
+    pub task: Option<String>,
+    /// The stream: `stdout` or `stderr`.
+    pub stream: String,
+    /// The text, without escape sequences.
+    pub text: String,
+    /// Set if later lines of other tasks were printed before; absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub late: bool,
+}
+
+/// The output of a reading command with `--json` and several clusters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SeveralClustersOutput {
+    /// The answers, in the order in which the clusters were named.
+    pub clusters: Vec<ClusterOutput>,
+}
+
+/// A line of JSON about one of several clusters: the line of a single one, with its name.
+#[derive(Clone, Debug, Serialize)]
+pub struct ClusterLine<'a, T> {
+    /// The name of the cluster.
+    pub cluster: &'a str,
+    /// The line that the command prints for this cluster alone.
+    #[serde(flatten)]
+    pub line: &'a T,
+}
+
+/// The answer of one cluster in [`SeveralClustersOutput`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterOutput {
+    /// The name of the cluster.
+    pub cluster: String,
+    /// The exit code that the command has for this cluster alone; 4: it cannot be reached or used.
+    pub exit_code: u8,
+    /// The document that the command prints for this cluster alone; `null` without an answer.
+    pub output: Option<serde_json::Value>,
+    /// The reason why there is no answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    /// What to do about it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint: Option<String>,
+}
+
+/// An event that no change explains, in [`HistoryOutput`](super::v1::HistoryOutput).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryExternalEvent {
+    /// The time of the event, by the leader's clock; or when it was first seen.
+    pub at: Time,
+    /// Set if the engine does not say when: `at` is then a later time, such as that at which this machine first saw it.
+    pub is_seen_time: bool,
+    /// The event: `deployed`, `rolled-back` (by the engine), a service that was `created`, `scaled`, `restarted`, `edited` or
+    /// `removed`, or a node that is `drained`, `paused`, `down` or `active`.
+    pub event: String,
+    /// The service's group; `null` for a node.
+    pub group: Option<String>,
+    /// The service's name; `null` for a node.
+    pub service: Option<String>,
+    /// The node's host name; `null` for a service.
+    pub node: Option<String>,
+    /// The image before; `null` if it is not known.
+    pub from: Option<String>,
+    /// The image after; `null` for a node.
+    pub to: Option<String>,
+    /// What was edited beside the image, without values that may be secret.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub edits: Vec<SpecDifference>,
+    /// The author, as far as it is known; empty if it is not.
+    pub by: String,
+}
+
+impl From<&ExternalEvent> for HistoryExternalEvent {
+    fn from(event: &ExternalEvent) -> Self {
+        let (node, from, to, edits) = match &event.what {
+            ExternalEventKind::Deployed { from, to, edits, .. } => (None, Some(from), Some(to), edits.as_slice()),
+            ExternalEventKind::EngineRolledBack { to, .. } => (None, None, Some(to), [].as_slice()),
+            ExternalEventKind::Service { edits, .. } => (None, None, None, edits.as_slice()),
+            ExternalEventKind::Node { name, .. } => (Some(name), None, None, [].as_slice()),
+            ExternalEventKind::Health { .. } | ExternalEventKind::Registry { .. } => (None, None, None, [].as_slice()),
+        };
+        Self {
+            at: event.at,
+            is_seen_time: event.is_seen_time,
+            event: TimelineEntry::Event(event).outcome().to_owned(),
+            group: event.group().map(ToString::to_string),
+            service: event.service().map(|service| service.name.to_owned()),
+            node: node.cloned(),
+            from: from.cloned(),
+            to: to.cloned(),
+            edits: edits.to_vec(),
+            by: event.by.clone(),
+        }
+    }
+}
+
+/// A line of `pinnace events --json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineEvent {
+    /// The time, by the leader's clock; for what was seen by this machine, when it was first seen. `null` if not known.
+    pub at: Option<Time>,
+    /// Set if it may have happened before `at`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_least: bool,
+    /// The end of a time at which nobody watched; `null` for all else.
+    pub until: Option<Time>,
+    /// The outcome of a change, `deployed`, `rolled-back`, `created`, `scaled`, `restarted`, `edited`, `removed`, the state of a
+    /// service or node, `unreachable` or `reachable`;
+    /// `unwatched` for a time at which nobody watched from this machine.
+    pub event: String,
+    /// The group, the node's host name, or the registry's host; empty for `unwatched`.
+    pub subject: String,
+    /// What happened, in one line.
+    pub summary: String,
+    /// As in [`HistoryChange`](super::v1::HistoryChange): why nobody is known to carry out an open change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
+    /// The author, as far as it is known; empty if it is not, or if there is none.
+    pub by: String,
+    /// The id of the change; `null` if it was none of pinnace.
+    pub change: Option<ChangeId>,
+}
+
+impl From<&TimelineEntry<'_>> for TimelineEvent {
+    fn from(entry: &TimelineEntry<'_>) -> Self {
+        Self {
+            at: entry.at(),
+            is_least: matches!(entry, TimelineEntry::Event(event) if event.may_be_earlier()),
+            until: if let TimelineEntry::Gap(gap) = entry { Some(gap.until) } else { None },
+            event: entry.change().map_or_else(|| entry.outcome(), |change| change.journaled_outcome()).to_owned(),
+            subject: entry.group_name(),
+            summary: entry.describe(),
+            owner: entry.change().and_then(ChangeEntry::missing_owner).map(str::to_owned),
+            by: entry.by(),
+            change: entry.change().map(|change| change.slot.change.clone()),
+        }
+    }
+}
+
+/// An operator's order to a change, in [`HistoryChange`](super::v1::HistoryChange).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryCommand {
+    /// The time of the order, by the clock of the operator's machine.
+    pub at: Time,
+    /// The order: `continue`, `stop`, `roll back`, `keep as is`, `detach` or `take over`.
+    pub order: String,
+    /// The operator who gave it.
+    pub by: String,
+}
+
+impl From<OperatorCommandEntry> for HistoryCommand {
+    fn from(OperatorCommandEntry { at, order, by }: OperatorCommandEntry) -> Self {
+        Self { at, order, by }
+    }
 }

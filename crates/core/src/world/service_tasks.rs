@@ -1,11 +1,13 @@
 //! The tasks of each service: its history, and the running ones that are listed in between.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::cell::LazyCell;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use super::World;
 use crate::id::ServiceId;
-use crate::swarm::{Task, TaskState};
+use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
 
 /// The number of tasks from which assessing them again delays a key noticeably.
@@ -98,11 +100,71 @@ fn replace_running(known: &mut Vec<Task>, mut listed: Vec<Task>) -> bool {
     true
 }
 
+// The times since when tasks are in their state. The engine writes new ones after an election, and for ended tasks after their
+// engine was restarted (seen on 28.5).
+
+impl World {
+    /// Corrects the times since when tasks are in their state: the first one seen counts, and none is later than it can be.
+    pub(super) fn correct_times(&self, tasks: &mut [Task]) {
+        // Thousands of tasks are listed at once: each is looked up, not searched for.
+        let services: BTreeSet<&ServiceId> = tasks.iter().map(|task| &task.service).collect();
+        let mut known: HashMap<&str, &Task> = HashMap::with_capacity(tasks.len());
+        known.extend(services.into_iter().flat_map(|service| self.tasks(service)).map(|task| (task.id.as_str(), task)));
+        let successors = LazyCell::new(|| successor_times(tasks));
+        let earliest = |(at, task): (usize, &Task)| {
+            let known = known.get(task.id.as_str()).filter(|known| known.state == task.state);
+            let latest = self.latest(task, || successors[at]);
+            [known.and_then(|known| known.since), latest, task.since].into_iter().flatten().min()
+        };
+        let times: Vec<Option<Time>> = tasks.iter().enumerate().map(earliest).collect();
+        for (task, since) in tasks.iter_mut().zip(times) {
+            task.since = since;
+        }
+    }
+
+    /// Returns the latest time at which a task can have come into its state; `None` if nothing limits it. `successor` returns
+    /// the time at which the next task in its place was created.
+    fn latest(&self, task: &Task, successor: impl Fn() -> Option<Time>) -> Option<Time> {
+        let service = self.services.get(task.service.as_str())?;
+        if task.state == TaskState::Running {
+            // A rollout is complete once all its tasks run. Its time is by this machine's clock, those of tasks are not.
+            let completed = Time(service.update.as_ref()?.completed?.0.saturating_add(service.clock_offset));
+            return Some(completed).filter(|completed| task.created.is_some_and(|created| created < *completed));
+        }
+        if !task.state.is_over() || service.policy.start_first {
+            return None;
+        }
+        // It was told to stop when its successor was made.
+        successor().map(|created| after(created, service))
+    }
+}
+
+/// Returns for each task when the next one of its series was created.
+fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
+    let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
+    newest_first.sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
+    let mut times = vec![None; tasks.len()];
+    for (&(next_at, next), &(at, task)) in newest_first.iter().zip(newest_first.iter().skip(1)) {
+        if next.series() == task.series() {
+            times[at] = if next.created > task.created { next.created } else { times[next_at] };
+        }
+    }
+    times
+}
+
+/// Returns the time at which a task has stopped that was told to at `told`.
+fn after(told: Time, service: &Service) -> Time {
+    let grace = service.stop_grace + Duration::from_secs(5);
+    Time(told.0.saturating_add(i64::try_from(grace.as_millis()).unwrap_or(i64::MAX)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::world::Observation;
+    use crate::swarm::{Service, Task, TaskState, UpdateState, UpdateStatus};
+    use crate::time::Time;
+    use crate::world::{Observation, World};
 
     #[test]
     fn a_long_history_is_assessed_again_if_it_changed_or_is_old() {
@@ -120,5 +182,62 @@ mod tests {
         assert!(!is_touched(5, TaskState::Running));
         assert!(is_touched(10, TaskState::Failed));
         assert!(is_touched(40, TaskState::Failed));
+    }
+
+    fn ago(seconds: i64) -> Time {
+        Time(sample::NOW.0 - seconds * 1000)
+    }
+
+    #[test]
+    fn an_election_starts_no_task_anew() {
+        let service = sample::service("web", "r/web:1");
+        let task =
+            |since| Task { created: Some(ago(900)), since, ..sample::task("1", &service, "a", TaskState::Running, 0) };
+        let seen = |service: &Service, times: &[Option<Time>]| {
+            let mut world = World::default();
+            world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+            for since in times {
+                let tasks = vec![task(*since)];
+                world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
+            }
+            world.tasks(&service.id)[0].since
+        };
+        assert_eq!(seen(&service, &[Some(ago(890)), Some(ago(5))]), Some(ago(890)), "what was seen before");
+        assert_eq!(seen(&service, &[Some(ago(5))]), Some(ago(5)), "nothing else is known");
+        let status = |completed| UpdateStatus {
+            state: UpdateState::Completed,
+            message: String::new(),
+            started: Some(ago(910)),
+            completed,
+        };
+        let rolled = |completed| Service { update: Some(status(completed)), ..service.clone() };
+        assert_eq!(seen(&rolled(Some(ago(880))), &[Some(ago(5))]), Some(ago(880)), "the rollout waited for it");
+        assert_eq!(seen(&rolled(Some(ago(905))), &[Some(ago(5))]), Some(ago(5)), "it came after the rollout");
+    }
+
+    #[test]
+    fn a_successor_is_the_next_younger_task_of_the_same_slot() {
+        let service = sample::service("web", "r/web:1");
+        let task = |(slot, created): (u64, Option<i64>)| Task {
+            slot: Some(slot),
+            created: created.map(Time),
+            ..sample::task("t", &service, "a", TaskState::Failed, 0)
+        };
+        let tasks = [(1, Some(5)), (2, Some(6)), (1, Some(9)), (1, Some(5)), (1, None), (1, Some(7))].map(task);
+        let expected = [Some(7), None, None, Some(7), Some(5), Some(9)].map(|at| at.map(Time));
+        assert_eq!(super::successor_times(&tasks), expected);
+    }
+
+    #[test]
+    fn an_old_task_ended_when_its_successor_came() {
+        let service = sample::service("web", "r/web:1");
+        let mut world = World::default();
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let of = |id: &str, state, created, since| Task { created, since, ..sample::task(id, &service, "a", state, 0) };
+        let old = of("1", TaskState::Shutdown, Some(ago(900)), Some(ago(3)));
+        let new = of("2", TaskState::Running, Some(ago(600)), Some(ago(598)));
+        world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![old, new] }, sample::NOW);
+        let ended = world.tasks(&service.id).iter().find(|task| task.id == "1").unwrap().since.unwrap();
+        assert!(sample::NOW.since(ended).as_secs() > 500, "{ended:?}");
     }
 }

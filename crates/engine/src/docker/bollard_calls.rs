@@ -2,6 +2,9 @@
 //!
 //! `bollard` sends no API version, and encodes credentials in standard base64, which engines from 26.1 on treat as
 //! no credentials. Our transport corrects both.
+//!
+//! It is never used for services, tasks, nodes, info or logs: a typed spec loses unknown fields, one unknown enum value loses
+//! a whole list, and 10,000 tasks take 30 MB instead of 4.
 
 use bollard::BollardRequest;
 use bytes::Bytes;

@@ -1,4 +1,6 @@
 //! The pooled HTTP client for engines: calls with limits on time and size, and streams.
+//!
+//! Over SSH, requests that take long take turns: a login has few channels, and streams would leave none to the calls.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,7 @@
 //! The managers of one cluster: the one in use, and the choice of the next one when it does not answer.
+//!
+//! They are all behind one [`Docker`](super::Docker), so nothing that reads or executes a change has to know of them. A write
+//! is never sent twice, and a manager of another swarm is refused.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -9,7 +9,6 @@
 
 mod bollard_calls;
 mod call_monitor;
-mod certificate_problem;
 mod client;
 mod clock_offset;
 mod configs;
@@ -24,7 +23,6 @@ mod json_decoder;
 mod json_list_splitter;
 mod logs;
 mod managers;
-mod networks;
 mod node_update;
 mod read;
 mod service_lists;
@@ -32,7 +30,6 @@ mod service_update;
 mod spec_fields;
 mod splice;
 mod tls;
-mod unreachable;
 
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;

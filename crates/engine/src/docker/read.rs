@@ -1,17 +1,24 @@
 //! The read calls for nodes, services, tasks and the engine's info, in the core's types.
 
-use std::cmp::Reverse;
 
-use serde_json::value::RawValue;
+use std::cmp::{Reverse};
+
 use serde_json::{Value, from_slice};
+use serde_json::value::{RawValue};
 
-use super::client::{Docker, encoded, filters};
-use super::error::DockerError;
-use super::json_decoder::{self, TaskDecoder};
 use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::clean;
+use pinnace_core::sanitize::{clean};
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
-use pinnace_core::world::EngineInfo;
+use pinnace_core::world::{EngineInfo, Observation};
+use super::{json_decoder};
+use super::client::{Docker, encoded, filters};
+use super::error::{DockerError};
+use super::json_decoder::{TaskDecoder};
+
+
+
+
+
 
 /// The tasks to list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -143,6 +150,23 @@ impl Docker {
         let value: Value = self.get("reading the engine's info", "/info").await?;
         Ok(read_info(&value, self.api().await?))
     }
+
+    /// Reads the name of a network, by its id; a network that no longer exists has none.
+    ///
+    /// # Errors
+    /// A fault if the engine does not answer.
+    pub(crate) async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
+        let what = "reading a network";
+        let name = match self.get_bytes(what, &format!("/networks/{}", encoded(id))).await {
+            Ok(body) => {
+                let network: Value = from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
+                Some(json_decoder::text(&network, "/Name")).filter(|name| !name.is_empty())
+            }
+            Err(error) if error.is_not_found() => None,
+            Err(error) => return Err(error),
+        };
+        Ok(Observation::Network { id: id.to_owned(), name })
+    }
 }
 
 pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
@@ -227,6 +251,10 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
 const MANY: usize = 2000;
 /// The most tasks of one slot that are kept then.
 const KEPT: usize = 50;
+
+
+
+
 
 #[cfg(test)]
 mod tests {

@@ -4,6 +4,9 @@
 //! The engine replaces the whole spec, so the body is its own text, byte for byte except for the edits, at its own
 //! API version. A reply proves little: after every reply, also an error, read the service again and look at its
 //! edited places.
+//!
+//! The status code proves little too: the engine answers a version conflict with 500, and a write that was answered with 500
+//! may still be applied (moby/swarmkit).
 
 use std::fmt;
 

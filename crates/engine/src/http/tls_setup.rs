@@ -1,4 +1,6 @@
 //! TLS settings: the crypto provider, the system's root certificates, and client configurations.
+//!
+//! It is `rustls` with ring, so that the machine needs no OpenSSL.
 
 use std::sync::Arc;
 

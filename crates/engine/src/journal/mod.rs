@@ -5,15 +5,12 @@
 pub const LOCAL_JOURNAL: &str =
     "changes are journaled on this machine only: another manager sees neither them nor that one is running";
 
-mod external_events;
 mod file_store;
-mod liveness;
 mod local_log;
 mod object_store;
-mod repair;
 mod store;
 mod watched_times;
 
-pub use liveness::{Liveness, is_given_up};
+pub use store::{Liveness, is_given_up};
 pub use local_log::{LoadedLog, LocalLog, LocalLogError};
 pub use store::{ClaimResult, Journal};

@@ -3,25 +3,30 @@
 //! A config's name is claimed atomically (409 for a second claim), its data never changes, and its labels are
 //! changed by compare-and-swap on its version index. Where no configs may be created, files do the same for one
 //! machine.
+//!
+//! Configs are used because every manager has them, and nothing has to be installed.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 
-use super::file_store::FileStore;
-use super::object_store::JournalObjectStore;
-use crate::clock::Clock;
-use crate::docker::{ConfigObject, Docker, DockerError};
-use pinnace_core::change::ChangeEvent;
-use pinnace_core::id::ChangeId;
-use pinnace_core::journal::UnreadableRecord;
-use pinnace_core::journal::{
-    ChangeSlot, ExternalDeploy, LABEL_GROUP, LABEL_SEEN, LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, StoredConfig,
-    VERSION, doomed, sightings, slot_name,
-};
+use std::collections::{BTreeMap};
+use std::path::{PathBuf};
+use std::time::{Duration};
+
+use pinnace_core::change::{ChangeEvent};
+use pinnace_core::id::{ChangeId};
+use pinnace_core::journal::{AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN, LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, VERSION, doomed, sightings, slot_name};
 use pinnace_core::plan::{ChangeRecord, PlanKind};
-use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::Observation;
+use pinnace_core::sanitize::{clean};
+use pinnace_core::swarm::{GroupKey};
+use pinnace_core::world::{Observation};
+use super::file_store::{FileStore};
+use super::object_store::{JournalObjectStore};
+use crate::{identity};
+use crate::clock::{Clock};
+use crate::docker::{ConfigObject, Docker, DockerError};
+
+
+
+
 
 /// The largest size of a change's log, in bytes.
 const LOG_LIMIT: usize = 64 * 1024;
@@ -300,5 +305,116 @@ fn found(reply: Result<ConfigObject, DockerError>) -> Result<Option<ConfigObject
         Ok(config) => Ok(Some(config)),
         Err(fault) if fault.is_not_found() => Ok(None),
         Err(fault) => Err(fault),
+    }
+}
+
+// The liveness of the owner of an unfinished change. The wait is only a courtesy: with writes stuck, a live owner looks the
+// same as a dead one, and a takeover is safe in both cases.
+
+
+
+/// The interval between two reads of a slot.
+const LOOK: Duration = Duration::from_secs(1);
+/// The number of failed reads in a row after which the wait fails.
+const TRIES: u32 = 30;
+
+/// The liveness of an owner.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Liveness {
+    /// An owner that writes its slot.
+    Alive,
+    /// An owner that gave the change up, whose process has ended, or whose slot did not change for the whole
+    /// wait.
+    Unresponsive,
+}
+
+/// Returns whether it is certain, without a wait, that nobody holds the change.
+pub fn is_given_up(slot: &ChangeSlot) -> bool {
+    slot.labels.owner.is_empty() || identity::is_gone(&slot.labels.home)
+}
+
+impl Journal {
+    /// Watches a slot until its owner writes it, or has not written it for long enough.
+    ///
+    /// # Errors
+    /// Fails if the slot cannot be read for a long time.
+    pub async fn liveness(&self, slot: &ChangeSlot) -> Result<Liveness, DockerError> {
+        if is_given_up(slot) {
+            return Ok(Liveness::Unresponsive);
+        }
+        let clock = self.clock();
+        let (mut still, mut failed) = (SlotIdleTimer::default(), 0);
+        loop {
+            let asked = clock.boottime();
+            match self.slot(&slot.config).await {
+                Ok(Some(now)) if now.index != slot.index => return Ok(Liveness::Alive),
+                Ok(Some(now)) => {
+                    failed = 0;
+                    if still.read(now.index, asked, clock.boottime()) {
+                        return Ok(Liveness::Unresponsive);
+                    }
+                }
+                // The next process that writes the slot finds out that it was removed.
+                Ok(None) => return Ok(Liveness::Unresponsive),
+                Err(fault) if failed >= TRIES => return Err(fault),
+                Err(_) => {
+                    failed += 1;
+                    still.failed();
+                }
+            }
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+}
+
+
+impl Journal {
+    /// Reads all entries of the journal, also those that cannot be read.
+    ///
+    /// # Errors
+    /// Fails if they cannot be listed.
+    pub async fn audited(&self) -> Result<Vec<AuditedConfig>, DockerError> {
+        let read =
+            |one: ConfigObject| AuditedConfig::read(&one.id, one.index, one.created, &one.name, &one.labels, &one.data);
+        self.store.named(&[PREFIX], read).await
+    }
+
+    /// Returns the place of the entries.
+    ///
+    /// # Errors
+    /// Fails if the engine does not say which swarm it is in, for a journal on this machine.
+    pub async fn place(&self) -> Result<JournalPlace, DockerError> {
+        Ok(match &self.store {
+            JournalObjectStore::Swarm(_) => JournalPlace::Swarm,
+            JournalObjectStore::Local(store) => JournalPlace::Folder(store.path().await?.display().to_string()),
+        })
+    }
+
+    /// Removes a faulty entry, or writes its record again. An entry that has changed since the audit stays.
+    ///
+    /// # Errors
+    /// Fails if the entry has changed, or the store refuses the write.
+    pub async fn repair(&self, fault: &FaultyEntry) -> Result<(), DockerError> {
+        if matches!(fault.repair, JournalRepair::Keep(_)) {
+            return Ok(());
+        }
+        if let Some((id, index)) = &fault.stored {
+            match self.store.get(id).await {
+                Ok(now) if now.index != *index => {
+                    let what = format!("config {}", clean(&fault.config));
+                    return Err(DockerError::JournalEntry { what, why: "it has changed in the meantime".to_owned() });
+                }
+                Ok(_) => self.store.remove(id).await?,
+                // A file that cannot be read has no version.
+                Err(DockerError::BadAnswer { .. }) if *index == 0 => self.store.remove(id).await?,
+                // Whoever ended a change meanwhile removed old entries as well.
+                Err(gone) if gone.is_not_found() => {}
+                Err(error) => return Err(error),
+            }
+        }
+        match &fault.repair {
+            JournalRepair::Restore(record) => self.put_record(record).await,
+            JournalRepair::Remove | JournalRepair::Keep(_) => Ok(()),
+        }
     }
 }

@@ -2,27 +2,31 @@
 //!
 //! A node that does not answer holds up nothing but the end of a stream, so it is found separately, and reported.
 
-mod batch;
 mod joiner;
 mod repeats;
 mod task_directory;
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration};
 
-use futures_util::future::join_all;
-use tokio::sync::{Semaphore, watch};
-use tokio::time::{Instant, sleep, timeout};
-
-use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogTarget};
-use batch::{BatchEnd, next_batch};
+use futures_util::future::{join_all};
 use joiner::{LineJoiner, LogLine};
-use pinnace_core::id::ServiceId;
-use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
-use pinnace_core::time::Time;
 use repeats::{REPEATED, RepeatFilter};
 use task_directory::{DirectoryUpdate, TaskDirectory};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+
+use pinnace_core::id::{ServiceId};
+use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
+use pinnace_core::time::{Time};
+use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget};
+
+
+
+
+
+
 
 /// The most streams at a time. One more is for the services that have none: they are read again and again.
 const STREAMS: usize = 15;
@@ -354,5 +358,51 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             }
         };
         timeout(SILENCE, ask).await.is_ok()
+    }
+}
+
+// Lines that arrive within a moment: reported together, they cost the console one update.
+
+
+
+
+/// The time in which lines are collected after the first one.
+const MOMENT: Duration = Duration::from_millis(50);
+/// The most lines of a batch.
+const MOST: usize = 1000;
+
+/// The reason why no more lines were collected.
+#[derive(Debug)]
+enum BatchEnd {
+    /// More lines may follow.
+    More,
+    /// No line came in the given time.
+    Silence,
+    /// The stream has ended.
+    Over,
+    /// The stream broke.
+    Failed(DockerError),
+}
+
+/// Waits for a line, and collects those that follow it closely.
+async fn next_batch(stream: &mut LogStream, wait: Duration) -> (Vec<LogPiece>, BatchEnd) {
+    let mut lines = Vec::new();
+    let mut until = Instant::now() + wait;
+    loop {
+        match timeout_at(until, stream.next()).await {
+            Ok(Some(Ok(line))) => {
+                if lines.is_empty() {
+                    until = Instant::now() + MOMENT;
+                }
+                lines.push(line);
+                if lines.len() >= MOST || Instant::now() >= until {
+                    return (lines, BatchEnd::More);
+                }
+            }
+            Ok(Some(Err(fault))) => return (lines, BatchEnd::Failed(fault)),
+            Ok(None) => return (lines, BatchEnd::Over),
+            Err(_) if lines.is_empty() => return (lines, BatchEnd::Silence),
+            Err(_) => return (lines, BatchEnd::More),
+        }
     }
 }

@@ -2,6 +2,9 @@
 //! Docker Hub counts each GET of a manifest as a pull (docs.docker.com, "Docker Hub pull usage and limits").
 //!
 //! The cache says what an object is, never that a registry still has it. A file that cannot be used counts as absent.
+//!
+//! Docker Hub counts GETs as pulls, so a cached manifest is only confirmed with a HEAD. It has to be confirmed: a cleanup can
+//! delete the manifests below an index that keeps its tag.
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};

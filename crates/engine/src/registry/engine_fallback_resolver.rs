@@ -1,5 +1,8 @@
 //! The resolution of image references: by the registry itself, or by the engine where the registry cannot be
 //! reached.
+//!
+//! A direct request is cheaper than the engine's `/distribution`, and returns more. If the registry's name does not resolve
+//! here, only the engine is asked, once a minute: on 20.10 that lookup blocks other pulls for up to 40 s.
 
 use std::collections::HashMap;
 use std::future::Future;

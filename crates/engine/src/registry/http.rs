@@ -1,4 +1,6 @@
 //! The pooled HTTP client for registries: answers read whole with limits, or as a stream.
+//!
+//! HTTP/2 is used where a registry offers it, so that many lookups share one connection.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};

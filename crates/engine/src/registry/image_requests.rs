@@ -1,26 +1,33 @@
 //! The requests for one image reference, with authentication and redirects.
 
-use std::collections::HashMap;
-use std::sync::Arc;
-use std::time::Duration;
+
+use std::collections::{HashMap};
+use std::sync::{Arc};
+use std::time::{Duration};
 
 use ::http::{HeaderValue, Method, Request, StatusCode, Uri, header};
-use bytes::Bytes;
+use bytes::{Bytes};
 use sha2::{Digest as _, Sha256};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
-use super::auth::{self, Challenge};
-use super::connection_policy::server_of;
-use super::error::{RegistryHttpError, content_type, refusal, web_page};
-use super::http::{HttpResponse, StreamedResponse};
-use super::manifest_parser::{self, Manifest};
-use super::rate_limit_headers::allowance;
-use super::redirects::join;
-use super::{RegistryClientInner, lock};
-use crate::credentials::RegistryCredential;
 use pinnace_core::image::{Digest, ImageRef, Platform};
 use pinnace_core::registry::{LookupError, ResolvedImage};
-use pinnace_core::swarm::hex;
+use pinnace_core::swarm::{hex};
+use super::{RegistryClientInner, auth, image_config, lock, manifest_parser};
+use super::auth::{Challenge};
+use super::connection_policy::{server_of};
+use super::error::{RegistryHttpError, content_type, refusal, web_page};
+use super::http::{HttpResponse, StreamedResponse};
+use super::image_config::{ParsedImageConfig};
+use super::manifest_parser::{Manifest};
+use super::rate_limit_headers::{allowance};
+use super::redirects::{join};
+use crate::credentials::{RegistryCredential};
+
+
+
+
+
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
 /// accept.
@@ -361,3 +368,96 @@ pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
 
 /// The grants by (host, repository).
 pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<RepositoryAuth>>>;
+
+// Manifests and configurations by their digests: from memory, else from the disk, else from the registry.
+
+
+
+
+impl RegistryClientInner {
+    /// Returns the manifest with this digest, read once per process.
+    pub(super) async fn manifest(
+        &self,
+        image: &ImageRef,
+        digest: &Digest,
+        answer: ManifestAnswer,
+    ) -> Result<Arc<Manifest>, LookupError> {
+        let cell = self.manifests.cell(digest);
+        let read = cell.get_or_try_init(|| async {
+            let body = if let ManifestAnswer::Body(body) = answer {
+                body
+            } else if let Some(text) = self.disk.get(image, digest).await
+                // Cleanups of untagged manifests delete those of an index that still has its tag.
+                && (matches!(answer, ManifestAnswer::Exists) || self.has_manifest(image, digest).await?)
+            {
+                return Ok(Arc::new(manifest_parser::read(text.as_bytes())));
+            } else {
+                let path = format!("manifests/{digest}");
+                self.get_checked(image, &path, &manifest_parser::accepted(), digest, MOST).await?
+            };
+            if let Ok(text) = str::from_utf8(&body) {
+                self.disk.put(image, digest, text).await;
+            }
+            Ok(Arc::new(manifest_parser::read(&body)))
+        });
+        read.await.cloned()
+    }
+
+    /// Returns whether a HEAD confirms a manifest; if it does not, a GET says why.
+    async fn has_manifest(&self, image: &ImageRef, digest: &Digest) -> Result<bool, LookupError> {
+        let uri = self.uri(image, &format!("manifests/{digest}")).await?;
+        let head = self.ask(image, Method::HEAD, uri, &manifest_parser::accepted(), MOST).await?;
+        Ok(head.status == StatusCode::OK && digest_header(&head).as_ref() == Some(digest))
+    }
+
+    /// Returns the image configuration with this digest, read once per process. The disk gets only what was read of it: its
+    /// own text has the values of variables.
+    pub(super) async fn configuration(
+        &self,
+        image: &ImageRef,
+        digest: &Digest,
+    ) -> Result<Arc<ParsedImageConfig>, LookupError> {
+        let cell = self.configs.cell(digest);
+        let read = cell.get_or_try_init(|| async {
+            let stored = self.disk.get(image, digest).await.and_then(|text| serde_json::from_str(&text).ok());
+            if let Some(stored) = stored.filter(ParsedImageConfig::is_complete) {
+                return Ok(Arc::new(stored));
+            }
+            let body = self.get_checked(image, &format!("blobs/{digest}"), "*/*", digest, MOST).await?;
+            let config = image_config::read(&body);
+            if let Ok(text) = serde_json::to_string(&config) {
+                self.disk.put(image, digest, &text).await;
+            }
+            Ok(Arc::new(config))
+        });
+        read.await.cloned()
+    }
+}
+
+
+
+impl RegistryClientInner {
+    /// Sends one `GET /v2/` without credentials. Any answer but a server error shows that the registry is up: most ask
+    /// for a login here.
+    ///
+    /// # Errors
+    /// The reason why it counts as down.
+    pub(super) async fn ping(&self, host: &str) -> Result<(), LookupError> {
+        let authority = server_of(host);
+        let request = Request::builder()
+            .method(Method::GET)
+            .uri(format!("{}://{authority}/v2/", self.scheme_of(authority).await))
+            .header(header::USER_AGENT, self.user_agent())
+            .body(Bytes::new())
+            .map_err(|_| LookupError::Other(format!("{host} is not a host name")))?;
+        let Ok(answer) = timeout(self.policy.limits.call, self.http.open(&request)).await else {
+            let limit = self.policy.limits.call.as_secs();
+            return Err(LookupError::Unreachable(format!("no answer within {limit} s")));
+        };
+        let status = answer.map_err(LookupError::from)?.status;
+        if status.is_server_error() {
+            return Err(LookupError::Unreachable(format!("it answers with HTTP {}", status.as_u16())));
+        }
+        Ok(())
+    }
+}

@@ -6,7 +6,6 @@
 
 mod auth;
 mod connection_policy;
-mod content;
 mod decompress;
 mod disk_cache;
 mod engine_fallback_resolver;
@@ -19,7 +18,6 @@ mod image_requests;
 mod layers;
 mod manifest_parser;
 mod packages;
-mod ping;
 mod rate_limit_headers;
 mod redirects;
 mod rootfs;

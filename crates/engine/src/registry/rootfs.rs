@@ -1,4 +1,6 @@
 //! The file tree of an image, built layer by layer (OCI image-spec, "Image Layer Filesystem Changeset").
+//!
+//! It takes the `tar` crate's raw entries: the crate's own handling of long names reads headers of any size into memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,4 @@
 //! The tables of a scenario as typed values. Errors name the entry and the key: after expansion, a line would say nothing.
-//!
-//! Each type is read from one kind of source. Read by the `toml` crate, it would be compiled for four.
 
 use std::cell::RefCell;
 

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{HealthInput, LOOP_WINDOW};
 use crate::size::memory;
-use crate::swarm::task_slots::TaskSlotKey;
+use crate::swarm::task::TaskSlotKey;
 use crate::swarm::{EditableFields, HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::time::{Time, span};
 

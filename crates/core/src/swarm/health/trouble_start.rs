@@ -64,7 +64,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::ServiceMode;
-    use crate::swarm::task_slots::tasks_by_slot;
+    use crate::swarm::task::tasks_by_slot;
 
     /// Returns the beginning in seconds ago. Each task is (state, wanted state, created, entered its state), in seconds ago.
     fn began(service: &Service, tasks: &[(TaskState, TaskState, i64, i64)]) -> Option<(i64, bool)> {

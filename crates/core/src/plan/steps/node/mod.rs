@@ -3,7 +3,6 @@
 pub(in crate::plan) mod drain_forecast;
 pub mod judge;
 pub(in crate::plan) mod manager_votes;
-mod notes;
 mod planning;
 pub(in crate::plan) mod removal;
 pub(in crate::plan) mod task_forecast;
