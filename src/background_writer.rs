@@ -1,10 +1,9 @@
 //! Writing on a thread of its own, so that a slow or full disk holds nobody up.
 
-use std::io;
 use std::ops::ControlFlow;
 use std::sync::mpsc::{Sender, SyncSender, TrySendError, channel, sync_channel};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 /// The number of texts that may wait for the disk.
 const WAITING: usize = 8192;

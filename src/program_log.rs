@@ -101,7 +101,6 @@ fn stamp(line: &mut Writer<'_>) -> std::fmt::Result {
     write!(line, "{:.3} {}", jiff::Timestamp::now(), std::process::id())
 }
 
-/// The writer of one line.
 struct LogLine(BackgroundWriter);
 
 impl Write for LogLine {

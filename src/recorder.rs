@@ -15,9 +15,6 @@ use pinnace_engine::watch::Follower;
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Records what happens in a cluster, and passes it to `look` after each change, until that returns false or a signal comes.
-///
-/// # Errors
-/// If the signals cannot be received.
 pub async fn record_while(
     cluster: Cluster,
     settings: &Settings,

@@ -29,9 +29,6 @@ pub fn merges(verb: &Verb) -> bool {
 
 /// Runs a verb on all clusters that the command line names. A line waits two seconds for earlier ones, so a cluster that hangs
 /// delays no other; a cluster that fails is named.
-///
-/// # Errors
-/// If the clusters cannot be determined.
 pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let (sender, mut lines) = mpsc::unbounded_channel();
     let choices = choose(stage)?;

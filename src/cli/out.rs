@@ -40,7 +40,6 @@ pub struct ClusterLines {
 /// A line of one of several clusters.
 #[derive(Debug)]
 pub enum MergedLine {
-    /// A line of the output, at this time.
     Output(Option<Time>, String),
     /// A line for the error stream.
     Note(String),

@@ -114,9 +114,6 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
 }
 
 /// Returns the clusters that the command line names.
-///
-/// # Errors
-/// If they cannot be determined.
 pub fn choose(stage: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
     let choices = if stage.given.is_empty() {
         clusters::several(&stage.common, &stage.configuration()?.settings)?

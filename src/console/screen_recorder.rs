@@ -37,9 +37,6 @@ pub struct ScreenRecorder {
 impl ScreenRecorder {
     /// Creates the file, which must not exist, for a screen of this size. If it cannot be written later, the recording ends,
     /// and the console shows why.
-    ///
-    /// # Errors
-    /// If the file cannot be created.
     pub fn start(path: &Path, size: TerminalSize, inbox: MsgSender) -> io::Result<Self> {
         let (mut file, began) = (new_private_file(path)?, now());
         let header = serde_json::json!({

@@ -66,9 +66,6 @@ pub async fn demo(parts: ConsoleSetup) -> io::Result<()> {
 
 /// Watches the first cluster without a screen, and records what a console would. `look` receives the cluster after each change.
 /// Ends on SIGTERM, SIGINT, SIGHUP and SIGQUIT.
-///
-/// # Errors
-/// If the signals cannot be received.
 pub async fn record(parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
     let Some(first) = parts.clusters.into_iter().next() else { return Ok(()) };
     let look = |world: &World| {

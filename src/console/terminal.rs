@@ -4,9 +4,8 @@
 
 use std::io::{self, IsTerminal as _, Write};
 use std::panic;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
+use std::sync::{OnceLock, mpsc};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
 
@@ -143,7 +142,6 @@ impl ConsoleTerminal {
         self.draw_frame(state.model.size, |frame| ui::view(frame, state, &state.model.config.theme))
     }
 
-    /// Draws a frame of this size.
     pub fn draw_frame(&mut self, size: TerminalSize, view: impl FnOnce(&mut Frame<'_>)) -> io::Result<()> {
         let area = Rect::new(0, 0, size.width, size.height);
         if self.is_stale || self.terminal.get_frame().area() != area {

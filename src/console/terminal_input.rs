@@ -1,7 +1,6 @@
 //! What the terminal sends: keys, pastes, the mouse, and answers to status queries.
 
-use std::io;
-use std::thread;
+use std::{io, thread};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, read};

@@ -23,9 +23,7 @@ pub enum Request<'a> {
     },
     /// The takeover of an unfinished change.
     TakeOver {
-        /// The id of the change.
         change: &'a ChangeId,
-        /// Its plan.
         plan: &'a Plan,
         /// How far it got.
         progress: &'a Progress,
@@ -165,9 +163,7 @@ pub struct Admitted {
 /// An unfinished change, and what to do with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Takeover {
-    /// The id of the change.
     pub change: ChangeId,
-    /// The operator's order.
     pub order: OperatorCommand,
 }
 

@@ -3,7 +3,6 @@
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
 
 #![cfg_attr(not(test), deny(clippy::disallowed_methods, clippy::disallowed_types))]
-#![deny(missing_docs)]
 
 pub mod admission;
 mod base_system;

@@ -2,8 +2,7 @@
 
 use std::cmp::Ordering;
 
-use crate::image_tag::TagScheme;
-use crate::image_tag::{PgEdgeTag, Version};
+use crate::image_tag::{PgEdgeTag, TagScheme, Version};
 
 /// The stages of a release, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -25,6 +25,7 @@ use service_tasks::ServiceTasks;
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
+use crate::problem::Problem;
 use crate::id::{NodeId, ServiceId};
 use crate::journal::{ChangeEntry, add_events};
 use crate::plan::{EditedObject, Step, Target};
@@ -34,7 +35,7 @@ pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub use connection::{ConnectionState, EngineInfo};
 pub use degradation::{CutOff, Degradation};
 pub(crate) use former_services::{FormerService, Removal};
-pub use gaps::{ApiList, JournalReadError};
+pub use gaps::ApiList;
 pub(crate) use node_edits::NodeEdit;
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
@@ -43,7 +44,6 @@ pub(crate) use task_memory::TaskMemory;
 /// The state of one cluster as last observed. Its only writer is [`World::apply`].
 #[derive(Clone, Debug, Default)]
 pub struct World {
-    /// The state of the connection.
     pub link: ConnectionState,
     /// What the calls show while it answers.
     calls: CallHealth,
@@ -53,9 +53,7 @@ pub struct World {
     pub refused_swarms: BTreeSet<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
-    /// Nodes by id.
     pub nodes: BTreeMap<NodeId, Node>,
-    /// Services by id.
     pub services: BTreeMap<ServiceId, Service>,
     tasks: BTreeMap<ServiceId, ServiceTasks>,
     /// The node whose tasks were read last, with all of them and the time.
@@ -78,7 +76,7 @@ pub struct World {
     slots_read: bool,
     /// The entries that could not be understood, by list.
     unreadable: BTreeMap<ApiList, usize>,
-    journal_fault: Option<JournalReadError>,
+    journal_fault: Option<Problem>,
     services_read: bool,
     /// The names of networks by id, as far as they were asked for; `None` for one that is gone.
     networks: BTreeMap<String, Option<String>>,
@@ -313,7 +311,6 @@ impl World {
         }
     }
 
-    /// Returns the service with this name.
     pub fn service_named(&self, name: &str) -> Option<&Service> {
         self.services.values().find(|service| service.name == name)
     }

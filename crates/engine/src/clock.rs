@@ -26,7 +26,6 @@ fn later(time: Time, by: Duration) -> Time {
 /// The clock of a cluster.
 #[derive(Clone, Copy, Debug)]
 pub enum Clock {
-    /// The machine's clocks.
     Machine,
     /// Tokio's clock, starting at a time of the machine's clock: for a swarm within this process, whose time
     /// can be skipped.

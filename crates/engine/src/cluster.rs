@@ -8,10 +8,12 @@ use tokio::sync::OnceCell;
 
 use crate::credentials::{CredentialStore, Redacted, RegistryCredential};
 use crate::docker::Docker;
-use crate::journal::{Journal, LocalLog};
+use crate::journal::{Journal, LocalLog, LocalLogError};
 use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
 use crate::version_manifest::VersionManifestLoader;
+use pinnace_core::journal::local_log::{LocalEvent, external_events};
+use pinnace_core::journal::{ExternalEvent, unknown_events};
 use pinnace_core::registry::LookupError;
 
 /// The networks that every engine declares insecure, used when the engine does not answer (moby,
@@ -108,9 +110,6 @@ impl Cluster {
     }
 
     /// Asks a registry, by its host, whether it answers; without credentials.
-    ///
-    /// # Errors
-    /// The reason why it counts as down.
     pub async fn ping(&self, host: &str) -> Result<(), LookupError> {
         self.registry().await.ping(host).await
     }
@@ -138,5 +137,24 @@ impl Cluster {
             client
         };
         self.registries.client.get_or_init(make).await
+    }
+
+    /// Returns the events of the cluster that this machine saw; none if there is no folder for its log.
+    pub async fn logged_events(&self, swarm: &str) -> Result<Vec<ExternalEvent>, LocalLogError> {
+        match self.local_log(swarm) {
+            Some(log) => Ok(external_events(&log.load().await?.events)),
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Logs the events that no other process of this machine has logged yet; does nothing without a folder.
+    pub async fn log_events(&self, swarm: &str, events: Vec<ExternalEvent>) -> Result<(), LocalLogError> {
+        let Some(log) = self.local_log(swarm).filter(|_| !events.is_empty()) else { return Ok(()) };
+        let now = self.docker.clock().now();
+        let make = move |logged: &[LocalEvent]| {
+            let fresh = unknown_events(events, &external_events(logged));
+            fresh.into_iter().map(|event| LocalEvent::of_cluster(now, event)).collect()
+        };
+        log.extend(make).await
     }
 }

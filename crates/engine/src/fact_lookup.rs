@@ -16,12 +16,11 @@ use pinnace_core::check;
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, plan};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::VersionManifest;
 use pinnace_core::registry::{
     Fact, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError, PackageList,
     ResolvedImage, Tags,
 };
+use pinnace_core::registry::{FactQuery, VersionManifest};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::{Observation, World};
 
@@ -70,9 +69,6 @@ impl Cluster {
     }
 
     /// Resolves the queries that the check of a pin document needs.
-    ///
-    /// # Errors
-    /// Fails if the cluster stops answering.
     pub async fn learn_document(
         &self,
         group: &GroupKey,
@@ -121,9 +117,6 @@ impl Cluster {
     }
 
     /// Resolves queries, and adds the answers to `world` and `facts`.
-    ///
-    /// # Errors
-    /// Fails if the cluster stops answering.
     pub async fn learn(
         &self,
         wants: &BTreeSet<FactQuery>,
@@ -255,7 +248,6 @@ impl Cluster {
         self.learned(found.map(|found| found.is_some()).map_err(LookupError::from), FactSource::Curated)
     }
 
-    /// Returns the version manifest.
     async fn versions(&self) -> Fact<Arc<VersionManifest>> {
         self.learned(self.versions.get().await.map(Arc::new).map_err(LookupError::Other), FactSource::Curated)
     }

@@ -1,8 +1,7 @@
 //! Drafts of pin documents: edits that are not applied yet, kept on disk per swarm and group.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use super::clock;
 use super::private_files::{plain, private_folder, read_bytes, replace, safe_name};

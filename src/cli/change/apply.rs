@@ -17,8 +17,7 @@ use pinnace_core::change::{
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, Scope, Target};
-use pinnace_core::plan::{Plan, PlanKind, Step};
+use pinnace_core::plan::{Goal, Plan, PlanKind, RedeployImage, RollbackChoice, Scope, Step, Target};
 use pinnace_core::problem::Problem;
 use pinnace_core::selector;
 use pinnace_core::settings::default_policy;

@@ -22,7 +22,6 @@ const LARGEST_PLAN: u64 = 64_000_000;
 
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {
-    /// The goal of the plan.
     pub goal: Goal,
     /// The options that are part of the plan.
     pub manner: PlanOptions,

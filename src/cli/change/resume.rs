@@ -6,16 +6,14 @@ use super::apply;
 use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::out;
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, out, usage};
 use pinnace_core::admission::{Need, Request};
 use pinnace_core::change::{
     self, CommandContext, OperatorCommand, Progress, WAITS, contradicted, contradiction_note, edited_by_others,
 };
 use pinnace_core::journal::{ChangeEntry, STILL};
 use pinnace_core::plan::ChangeRecord;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::Facts;
+use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::world::World;
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;

@@ -56,9 +56,6 @@ pub fn settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Fai
 }
 
 /// Reads only what the command line names: its configuration file, and the keymaps, themes and contracts beside that.
-///
-/// # Errors
-/// If the file does not exist.
 pub fn named_settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Failure> {
     require_named_file(common)?;
     let file = common.config.as_deref();

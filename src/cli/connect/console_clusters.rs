@@ -15,9 +15,6 @@ use pinnace_engine::docker::EndpointInputs;
 use pinnace_tui::config::Config;
 
 /// Collects the clusters, the one that the command line selects first.
-///
-/// # Errors
-/// If that one cannot be used.
 pub fn console_setup(stage: &CliContext) -> Result<ConsoleSetup, Failure> {
     let (config, warnings) = settings(&stage.common)?;
     let of_verbs = Configuration::from((config.clone(), warnings));

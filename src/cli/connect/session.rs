@@ -10,8 +10,7 @@ use crate::cli::args::{CommonArgs, JournalStoreArg};
 use crate::cli::out::Out;
 use crate::cli::{Failure, usage};
 use pinnace_core::admission::Guard;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::Facts;
+use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::{
     JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
@@ -101,9 +100,6 @@ impl Session {
     }
 
     /// Opens a session like [`Session::open`] with this configuration, on the first of several clusters.
-    ///
-    /// # Errors
-    /// The same as those of [`Session::open`].
     pub fn configured(stage: &CliContext, config: Configuration) -> Result<Self, Failure> {
         let given = || clusters::given(&stage.common, &stage.given).into_iter().next();
         let choice = match stage.choice.clone().or_else(given) {
@@ -208,9 +204,6 @@ impl Session {
     }
 
     /// Returns the group's pin document in force; empty if there is none.
-    ///
-    /// # Errors
-    /// If the record cannot be read.
     pub async fn pins_in_force(&self, world: &mut World, group: &GroupKey) -> Result<String, Failure> {
         self.need_journal(world).await?;
         let want = world.history(group).pins().err().map(|change| FactQuery::Record(change.to_owned()));

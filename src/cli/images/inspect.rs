@@ -18,7 +18,7 @@ use pinnace_core::registry::tags::{CandidateInput, TagCandidate, candidates};
 use pinnace_core::registry::{Fact, FactQuery, Facts, ImageFilesState, ImageInfo, LookupError};
 use pinnace_core::size::size;
 use pinnace_core::time::age;
-use pinnace_core::contract;
+use pinnace_core::{contract, inspect};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::private_files::read_text;
 use pinnace_engine::registry::RegistrySettings;
@@ -88,7 +88,7 @@ fn finish(
                     .and_then(|about| view.files.get(&about.manifest))
                     .and_then(ImageFilesState::known);
                 let wanted = files.filter(|_| asked.files).unwrap_or_default();
-                last.lines.extend(listed(wanted).map(file));
+                last.lines.extend(inspect::listed(wanted).map(inspect::file));
             }
             session.out.sections(&all);
         }
@@ -153,7 +153,7 @@ fn platform(text: &str) -> Result<Platform, Failure> {
 fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
     let is_file = name.contains('/') || Path::new(name).extension().is_some_and(|end| end == "toml");
     if !is_file {
-        return session.config.contracts.get(name).map_err(|(message, hint)| usage(message, hint));
+        return session.config.contracts.get(name).map_err(|problem| usage(problem.why, problem.hint));
     }
     let text = read_text(Path::new(name), LARGEST)
         .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "name a readable TOML file"))?;

@@ -5,10 +5,9 @@ use serde::Serialize;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
-use pinnace_core::export;
 use pinnace_core::export::{FixFormat, PermanentFix};
 use pinnace_core::swarm::{GroupKey, member_of};
-use pinnace_core::{pins, selector};
+use pinnace_core::{export, pins, selector};
 
 #[derive(Serialize)]
 struct PinsReport {

@@ -9,9 +9,7 @@ use pinnace_core::image::digest_of;
 use pinnace_core::journal::{GroupHistory, short_id};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
-use pinnace_core::swarm::{GroupKey, member_of};
-use pinnace_core::swarm::{Health, HealthState};
-use pinnace_core::swarm::{Node, Service};
+use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
 use pinnace_core::wire::v1::{
     StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusService,
 };

@@ -11,8 +11,7 @@ use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
 use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, UnitState};
 use pinnace_core::plan::{Scope, SpecImage, Step};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::Facts;
+use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, GroupKind};
@@ -68,9 +67,6 @@ pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<E
 }
 
 /// Reads the records of the changes in a scope, and adds what happened without pinnace.
-///
-/// # Errors
-/// If a record cannot be read.
 pub async fn read_timeline(
     session: &Session,
     world: &mut World,

@@ -2,8 +2,7 @@
 
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out;
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, out};
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::registry::Facts;

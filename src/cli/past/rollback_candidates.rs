@@ -17,9 +17,6 @@ const LOOKED_UP: usize = 20;
 
 /// Returns the rollback candidates of a service: the images that ran, the other images that it had, then immutable tags. The first
 /// `LOOKED_UP` of them are looked up at their registry. Empty for an unknown service.
-///
-/// # Errors
-/// If the cluster stops answering.
 pub async fn images(
     session: &Session,
     world: &mut World,

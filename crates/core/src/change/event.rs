@@ -74,7 +74,7 @@ pub enum OperatorCommand {
 impl OperatorCommand {
     /// Returns whether the order to an unfinished change brings back what ran before. The rollback of a rollback does not: it
     /// brings back what the operator wanted to get rid of.
-    pub fn returns_to_what_ran(self, plan: &Plan) -> bool {
+    pub(crate) fn returns_to_what_ran(self, plan: &Plan) -> bool {
         self == Self::RollBack && !plan.is_rollback()
     }
 
@@ -213,7 +213,6 @@ pub enum ChangeEventKind {
     Unit {
         /// The unit's index in the plan.
         unit: usize,
-        /// The unit's new state.
         state: UnitState,
     },
     /// A unit entered a phase.

@@ -112,8 +112,7 @@ fn is_written_after_update(unit: &UnitProgress, written: Option<Time>, clock_off
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::Availability;
-    use crate::swarm::{AVAILABILITY, Node, Service};
+    use crate::swarm::{AVAILABILITY, Availability, Node, Service};
     use serde_json::Value;
 
     fn plan(units: &[Value]) -> Plan {

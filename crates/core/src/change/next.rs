@@ -170,7 +170,7 @@ fn outcome(units: &[usize], progress: &Progress) -> ChangeState {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::change::{ChangeEvent, ChangeEventKind as Happened};
+    use crate::change::{ChangeEvent, ChangeEventKind};
     use crate::time::Time;
 
     fn plan(kind: &str) -> Plan {
@@ -187,12 +187,12 @@ mod tests {
 
     fn progress(letters: &str, orders: &[OperatorCommand], asked: Option<Question>) -> Progress {
         let mut progress = Progress::new(letters.len());
-        let mut kinds: Vec<Happened> = Vec::new();
+        let mut kinds: Vec<ChangeEventKind> = Vec::new();
         for (unit, letter) in letters.chars().enumerate() {
-            kinds.push(Happened::Unit { unit, state: UnitState::from_letter(letter).unwrap() });
+            kinds.push(ChangeEventKind::Unit { unit, state: UnitState::from_letter(letter).unwrap() });
         }
-        kinds.extend(asked.map(|question| Happened::Asked { question }));
-        kinds.extend(orders.iter().map(|order| Happened::Ordered { order: *order }));
+        kinds.extend(asked.map(|question| ChangeEventKind::Asked { question }));
+        kinds.extend(orders.iter().map(|order| ChangeEventKind::Ordered { order: *order }));
         for (index, kind) in kinds.into_iter().enumerate() {
             progress.apply(&ChangeEvent { index: index as u64, at: Time(0), kind });
         }
@@ -201,32 +201,32 @@ mod tests {
 
     #[test]
     fn the_next_step() {
-        use {ChangeState as C, ExecutionStep as S, OnFailure as F, OperatorCommand as O, Question as Q};
+        use {ChangeState as C, ExecutionStep as S, OnFailure, OperatorCommand as O, Question as Q};
         let none: &[OperatorCommand] = &[];
         for (letters, on_failure, orders, wanted) in [
-            ("---", F::RollBackAll, none, S::Forward(0)),
-            ("d--", F::RollBackAll, none, S::Forward(1)),
-            ("dp-", F::RollBackAll, none, S::Forward(1)),
-            ("ddd", F::RollBackAll, none, S::End(C::Done)),
-            ("df-", F::RollBackAll, none, S::RollBack(1)),
-            ("dU-", F::RollBackAll, none, S::RollBack(0)),
-            ("UU-", F::RollBackAll, none, S::End(C::Failed)),
-            ("df-", F::RollBackUnit, none, S::RollBack(1)),
-            ("dU-", F::RollBackUnit, none, S::Ask(Q::Failed { unit: 1 })),
-            ("dU-", F::RollBackUnit, &[O::Continue], S::Forward(2)),
+            ("---", OnFailure::RollBackAll, none, S::Forward(0)),
+            ("d--", OnFailure::RollBackAll, none, S::Forward(1)),
+            ("dp-", OnFailure::RollBackAll, none, S::Forward(1)),
+            ("ddd", OnFailure::RollBackAll, none, S::End(C::Done)),
+            ("df-", OnFailure::RollBackAll, none, S::RollBack(1)),
+            ("dU-", OnFailure::RollBackAll, none, S::RollBack(0)),
+            ("UU-", OnFailure::RollBackAll, none, S::End(C::Failed)),
+            ("df-", OnFailure::RollBackUnit, none, S::RollBack(1)),
+            ("dU-", OnFailure::RollBackUnit, none, S::Ask(Q::Failed { unit: 1 })),
+            ("dU-", OnFailure::RollBackUnit, &[O::Continue], S::Forward(2)),
             // The previous owner died during the rollback of the unit.
-            ("du-", F::RollBackAll, none, S::RollBack(1)),
-            ("du-", F::RollBackAll, &[O::Continue], S::Forward(1)),
-            ("dUd", F::RollBackUnit, &[O::Continue], S::End(C::Partial)),
-            ("dU-", F::RollBackUnit, &[O::RollBack], S::RollBack(0)),
-            ("UU-", F::RollBackUnit, &[O::RollBack], S::End(C::RolledBackByUser)),
-            ("dU-", F::RollBackUnit, &[O::KeepAsIs], S::End(C::Partial)),
-            ("U--", F::RollBackUnit, &[O::KeepAsIs], S::End(C::Failed)),
-            ("df-", F::Stop, none, S::Ask(Q::Failed { unit: 1 })),
-            ("df-", F::Continue, none, S::Forward(2)),
-            ("do-", F::RollBackAll, none, S::Ask(Q::Superseded { unit: 1 })),
-            ("d--", F::RollBackAll, &[O::Stop], S::Ask(Q::Stopped)),
-            ("d--", F::RollBackAll, &[O::Detach], S::Detach),
+            ("du-", OnFailure::RollBackAll, none, S::RollBack(1)),
+            ("du-", OnFailure::RollBackAll, &[O::Continue], S::Forward(1)),
+            ("dUd", OnFailure::RollBackUnit, &[O::Continue], S::End(C::Partial)),
+            ("dU-", OnFailure::RollBackUnit, &[O::RollBack], S::RollBack(0)),
+            ("UU-", OnFailure::RollBackUnit, &[O::RollBack], S::End(C::RolledBackByUser)),
+            ("dU-", OnFailure::RollBackUnit, &[O::KeepAsIs], S::End(C::Partial)),
+            ("U--", OnFailure::RollBackUnit, &[O::KeepAsIs], S::End(C::Failed)),
+            ("df-", OnFailure::Stop, none, S::Ask(Q::Failed { unit: 1 })),
+            ("df-", OnFailure::Continue, none, S::Forward(2)),
+            ("do-", OnFailure::RollBackAll, none, S::Ask(Q::Superseded { unit: 1 })),
+            ("d--", OnFailure::RollBackAll, &[O::Stop], S::Ask(Q::Stopped)),
+            ("d--", OnFailure::RollBackAll, &[O::Detach], S::Detach),
         ] {
             let asked = (letters == "dU-").then_some(Q::Failed { unit: 1 });
             let mode = ExecutionPolicy { on_failure, step: false, asks: true };
@@ -286,9 +286,9 @@ mod tests {
         let mut stopped = progress("p--", &[OperatorCommand::Stop], None);
         let stuck = Question::Stuck { unit: 0 };
         for kind in [
-            Happened::Asked { question: stuck },
-            Happened::Withdrawn,
-            Happened::Unit { unit: 0, state: UnitState::Done },
+            ChangeEventKind::Asked { question: stuck },
+            ChangeEventKind::Withdrawn,
+            ChangeEventKind::Unit { unit: 0, state: UnitState::Done },
         ] {
             stopped.apply(&ChangeEvent { index: 9, at: Time(0), kind });
         }
@@ -326,18 +326,22 @@ mod tests {
     fn what_cannot_be_put_back_is_named_and_the_others_go_on() {
         let mut stuck = progress("duu", &[], None);
         stuck.going_back = true;
-        stuck.apply(&ChangeEvent { index: 9, at: Time(0), kind: Happened::Unit { unit: 2, state: UnitState::Failed } });
+        stuck.apply(&ChangeEvent {
+            index: 9,
+            at: Time(0),
+            kind: ChangeEventKind::Unit { unit: 2, state: UnitState::Failed },
+        });
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         assert_eq!(next(&plan("pin"), &stuck, mode), ExecutionStep::RollBack(1));
         stuck.apply(&ChangeEvent {
             index: 10,
             at: Time(0),
-            kind: Happened::Unit { unit: 1, state: UnitState::RolledBack },
+            kind: ChangeEventKind::Unit { unit: 1, state: UnitState::RolledBack },
         });
         stuck.apply(&ChangeEvent {
             index: 11,
             at: Time(0),
-            kind: Happened::Unit { unit: 0, state: UnitState::RolledBack },
+            kind: ChangeEventKind::Unit { unit: 0, state: UnitState::RolledBack },
         });
         assert_eq!(next(&plan("pin"), &stuck, mode), ExecutionStep::Ask(Question::RollbackFailed));
     }

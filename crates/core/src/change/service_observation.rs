@@ -51,7 +51,6 @@ pub struct UnitObservation<'a> {
     pub tasks: &'a [Task],
     /// The swarm's nodes by id.
     pub nodes: &'a BTreeMap<NodeId, Node>,
-    /// The state of the edited fields.
     pub spot: EditedFieldsState,
     /// Forward to the target, or back.
     pub direction: Direction,

@@ -7,8 +7,7 @@ use crate::history::ran_here;
 use crate::image::ImageRef;
 use crate::pins::PinDoc;
 use crate::registry::{Facts, ImageInfo, ResolvedImage};
-use crate::swarm::Service;
-use crate::swarm::{GroupKey, member_of};
+use crate::swarm::{GroupKey, Service, member_of};
 use crate::world::World;
 
 /// The reason why the services would run the image.

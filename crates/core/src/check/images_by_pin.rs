@@ -3,16 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::check::image_check_input;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::check::{about_image, about_reference, data_step};
+use crate::check::{about_image, about_reference, data_step, image_check_input};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
-use crate::pins::{EffectiveImage, ImageOrigin, effective};
-use crate::pins::{PinDoc, PinScope};
+use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, PinScope, effective};
 use crate::registry::Facts;
-use crate::swarm::GroupKey;
-use crate::swarm::Service;
+use crate::swarm::{GroupKey, Service};
 use crate::world::World;
 
 /// An image that a document sets for some services, or the reason why there is none.

@@ -13,9 +13,10 @@ use crate::id::NodeId;
 use crate::image::is_equivalent;
 use crate::name_list::join_names;
 use crate::sanitize::quoted;
-use crate::swarm::{Availability, COMPONENT, GroupKey, GroupKind, NodeState, STACK_IMAGE};
-use crate::swarm::{EditableFields, NodeLoads, candidates, impossible};
-use crate::swarm::{FailureAction, Node, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState};
+use crate::swarm::{
+    Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeLoads, NodeState,
+    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, TaskState, UpdateState, candidates, impossible,
+};
 use crate::time::Time;
 use crate::world::World;
 

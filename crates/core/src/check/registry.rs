@@ -9,8 +9,7 @@ use super::rollback_without_registry;
 use crate::finding::{Code, Finding, Severity};
 use crate::image::Platform;
 use crate::registry::{Fact, FactSource};
-use crate::swarm::{Node, NodeNames, Service, ServiceMode};
-use crate::swarm::{admits, with_image};
+use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
 
 /// Checks that the image exists and that the nodes of its services can run it.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
@@ -156,13 +155,11 @@ mod tests {
 
     use super::*;
     use crate::check::image_check_input::ImageCheckReason;
-    use crate::image::Digest;
-    use crate::image::ImageRef;
+    use crate::image::{Digest, ImageRef};
     use crate::registry::{Facts, LookupError, ResolvedImage};
     use crate::sample;
     use crate::swarm::GroupKey;
-    use crate::world::Observation;
-    use crate::world::World;
+    use crate::world::{Observation, World};
 
     fn world(architectures: &[&str], mode: ServiceMode) -> World {
         let mut world = World::default();

@@ -196,8 +196,7 @@ pub(crate) fn place<'a>(
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::TaskState;
-    use crate::swarm::{ServiceMode, UpdateStatus, WritableMount};
+    use crate::swarm::{ServiceMode, TaskState, UpdateStatus, WritableMount};
     use crate::world::Observation;
 
     fn world(service: &Service) -> World {

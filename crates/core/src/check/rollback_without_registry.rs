@@ -15,7 +15,7 @@ use crate::swarm::Service;
 /// A digest that ran here needs no registry: nodes that ran it have it cached. The result is then a warning
 /// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
 /// task must have run it. An image that never ran here, and a reference by tag only, stay an error.
-pub fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
+pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {
         return said;
@@ -54,8 +54,7 @@ mod tests {
     use crate::check::image_check_input::ImageCheckReason;
     use crate::registry::Facts;
     use crate::sample;
-    use crate::swarm::GroupKey;
-    use crate::swarm::{Task, TaskState};
+    use crate::swarm::{GroupKey, Task, TaskState};
     use crate::world::{Observation, World};
 
     /// Returns the result for a rollback to an image whose tasks ended in `state` on some of the nodes `a` and `b`.

@@ -9,10 +9,8 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::drift;
 use crate::image::{ImageRef, apart};
 use crate::pins::PinDoc;
-use crate::registry::FactQuery;
-use crate::registry::{Fact, FactSource, Facts, ImageInfo};
-use crate::swarm::{GroupKey, is_postgres};
-use crate::swarm::{Service, ServiceMode};
+use crate::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo};
+use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
 use crate::world::World;
 
 /// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.

@@ -8,14 +8,11 @@ use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, Im
 use crate::finding::{Code, Finding, Severity};
 use crate::history::ran_here;
 use crate::image::{ImageRef, apart, short};
-use crate::image_tag::TagScheme;
-use crate::image_tag::{PgEdgeTag, Version};
-use crate::pins::PinDoc;
-use crate::pins::{asked, image_of_manifest};
+use crate::image_tag::{PgEdgeTag, TagScheme, Version};
+use crate::pins::{PinDoc, asked, image_of_manifest};
 use crate::registry::{FactQuery, Facts, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
 use crate::release::{Release, is_older};
-use crate::swarm::Service;
-use crate::swarm::is_postgres;
+use crate::swarm::{Service, is_postgres};
 
 /// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
 use crate::image::{ImageRef, Platform};
 use crate::image_tag::constancy;
-use crate::registry::{BASE_NAME, named_base};
-use crate::registry::{FileEntry, FileKind, ImageInfo};
+use crate::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
 use crate::size::size;
 
 /// The maximum number of paths that a message lists for one broken rule.

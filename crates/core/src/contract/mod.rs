@@ -36,6 +36,7 @@ pub use read::{ContractError, read};
 
 use std::collections::BTreeMap;
 
+use crate::problem::Problem;
 use super::image::Platform;
 
 /// The built-in contracts, as name and TOML text.
@@ -139,24 +140,20 @@ impl Contracts {
         mistakes
     }
 
-    /// Returns the contract with this name.
-    ///
-    /// # Errors
-    /// A message and a hint, if the contract does not exist or has mistakes.
-    pub fn get(&self, name: &str) -> Result<Contract, (String, String)> {
+    pub fn get(&self, name: &str) -> Result<Contract, Problem> {
         match self.own.get(name) {
             Some(Ok(contract)) => return Ok(contract.clone()),
             Some(Err(mistakes)) => {
                 let first = mistakes.first().map(ToString::to_string).unwrap_or_default();
                 let hint = mistakes.first().map(|mistake| mistake.hint.clone()).unwrap_or_default();
-                return Err((format!("the contract `{name}` cannot be used: {first}"), hint));
+                return Err(Problem::new(format!("the contract `{name}` cannot be used: {first}"), hint));
             }
             None => {}
         }
         let text = BUILT_IN.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
         let contract = text.and_then(|text| read(name, text).ok());
         contract.ok_or_else(|| {
-            (format!("unknown contract `{name}`"), format!("choose one of: {}", self.names().join(", ")))
+            Problem::new(format!("unknown contract `{name}`"), format!("choose one of: {}", self.names().join(", ")))
         })
     }
 
@@ -473,10 +470,10 @@ only = ["/usr/**", "/root/**"]
         assert_eq!(contracts.add("bad", "sice = 1").len(), 1);
         assert_eq!(contracts.names(), ["bad", "cnpg-extension", "service"]);
         assert_eq!(contracts.get("service").unwrap().most, Some(1_000_000));
-        let (message, hint) = contracts.get("bad").unwrap_err();
+        let Problem { why: message, hint } = contracts.get("bad").unwrap_err();
         assert_eq!(message, "the contract `bad` cannot be used: line 1, column 1: `sice` is not a known key");
         assert!(hint.starts_with("use `description`"));
-        let (message, hint) = contracts.get("nobody").unwrap_err();
+        let Problem { why: message, hint } = contracts.get("nobody").unwrap_err();
         assert_eq!(
             (message.as_str(), hint.as_str()),
             ("unknown contract `nobody`", "choose one of: bad, cnpg-extension, service")

@@ -12,13 +12,11 @@ use serde::Serialize;
 
 use crate::image::ImageRef;
 use crate::pins;
-use crate::pins::PinDoc;
-use crate::pins::{EffectiveImage, ImageOrigin, effective};
+use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, effective};
 use crate::plan::{Plan, PlanKind, Step, UnitAction};
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
-use crate::swarm::Service;
-use crate::swarm::{GroupKey, GroupKind, member_of};
+use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 use crate::world::World;
 
 /// The format of a permanent fix.
@@ -235,8 +233,10 @@ mod tests {
     use crate::image::Digest;
     use crate::pins::read;
     use crate::plan::{Goal, PlanOptions, plan};
-    use crate::registry::{Fact, FactSource, FactUpdate, LookupError, ResolvedImage};
-    use crate::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin as From};
+    use crate::registry::{
+        Fact, FactSource, FactUpdate, LookupError, REPOSITORY_HOST, ResolvedImage, VersionManifest,
+        VersionManifestOrigin as From,
+    };
     use crate::sample;
     use crate::world::Observation;
 

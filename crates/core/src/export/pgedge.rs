@@ -9,11 +9,9 @@ use serde::Serialize;
 
 use crate::export::{ExportedService, FixInput, RenderedFix};
 use crate::image_tag::{PgEdgeTag, Version};
-use crate::pins::PinScope;
-use crate::pins::asked;
+use crate::pins::{PinScope, asked};
 use crate::sanitize::clean;
-use crate::swarm::Service;
-use crate::swarm::{SERVICE_ID, is_postgres, member_of};
+use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 
 #[derive(Default, Serialize)]
 struct DatabaseSpec {

@@ -36,7 +36,6 @@ impl fmt::Display for Severity {
 pub struct Finding {
     /// The stable name of its code ([`Code::name`]); a text, so that the findings of a newer pinnace can be displayed.
     pub code: String,
-    /// The severity of this finding.
     pub severity: Severity,
     /// The subject: `n1 on host-1, host-2`, a service's name, or an image.
     pub subject: String,
@@ -78,7 +77,6 @@ impl Finding {
         }
     }
 
-    /// Sets the hint.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = hint.into();
@@ -92,7 +90,6 @@ impl Finding {
         self
     }
 
-    /// Returns whether the finding has this code.
     pub fn is(&self, code: Code) -> bool {
         self.code == code.name()
     }

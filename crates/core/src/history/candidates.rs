@@ -490,8 +490,7 @@ pub(super) mod tests {
     };
     use crate::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
     use crate::sample;
-    use crate::swarm::SpecField;
-    use crate::swarm::hex;
+    use crate::swarm::{SpecField, hex};
     use crate::world::Observation;
 
     const HOUR: i64 = 3_600_000;

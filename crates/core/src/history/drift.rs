@@ -2,15 +2,12 @@
 
 use super::in_force;
 use super::service_steps::unit_of;
-use crate::history::known;
-use crate::history::{ServiceChangeEntry, steps};
+use crate::history::{ServiceChangeEntry, known, steps};
 use crate::id::ChangeId;
-use crate::image::same;
-use crate::image::{ImageRef, digest_of};
+use crate::image::{ImageRef, digest_of, same};
 use crate::journal::UnitState;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
-use crate::swarm::{DATABASE, GroupKey};
-use crate::swarm::{EditableFields, RollbackOrigin, Service};
+use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service};
 use crate::time::Time;
 use crate::world::World;
 
@@ -46,7 +43,6 @@ pub enum DriftAuthor {
     Engine,
     /// A client that requested the engine's rollback.
     ServiceRollback,
-    /// An unknown author.
     Unknown,
 }
 
@@ -162,8 +158,7 @@ mod tests {
     use crate::journal::ChangeSlot;
     use crate::pins::read;
     use crate::sample;
-    use crate::swarm::{STACK_IMAGE, SpecDifference};
-    use crate::swarm::{TaskState, UpdateState, UpdateStatus};
+    use crate::swarm::{STACK_IMAGE, SpecDifference, TaskState, UpdateState, UpdateStatus};
     use crate::world::Observation;
 
     /// Returns the drift after a change set the image to `left` and another client set it to `has`.

@@ -11,9 +11,9 @@ use crate::finding::Code;
 use crate::image::same;
 use crate::journal::{ChangeEntry, ChangeState, UnitState};
 use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
-use crate::swarm::HealthState;
-use crate::swarm::{GroupKey, GroupKind};
-use crate::swarm::{LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState};
+use crate::swarm::{
+    GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState,
+};
 use crate::time::{Time, age};
 use crate::world::World;
 

@@ -10,8 +10,7 @@ use crate::journal::UnitState;
 use crate::name_list::join_names;
 use crate::plan::{CandidateNode, PlacedImageStep};
 use crate::sanitize::clean;
-use crate::swarm::{GroupKey, NodeNames};
-use crate::swarm::{Service, Task, TaskState};
+use crate::swarm::{GroupKey, NodeNames, Service, Task, TaskState};
 use crate::time::{Time, age};
 use crate::world::World;
 

@@ -9,8 +9,7 @@ use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, UnitState};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit};
 use crate::registry::FactQuery;
-use crate::swarm::GroupKey;
-use crate::swarm::{EditableFields, PLACEMENT, PLATFORMS, Service, SpecField};
+use crate::swarm::{EditableFields, GroupKey, PLACEMENT, PLATFORMS, Service, SpecField};
 use crate::time::Time;
 use crate::world::World;
 
@@ -119,7 +118,6 @@ pub struct ServiceChangeEntry<'a> {
     pub entry: &'a ChangeEntry,
     /// The state of the unit that edits the service.
     pub state: UnitState,
-    /// The editable fields before the change.
     pub before: EditableFields,
     /// The editable fields that the change wanted.
     pub after: EditableFields,

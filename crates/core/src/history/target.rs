@@ -16,8 +16,7 @@ use crate::image::{Digest, ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, UnitState, short_id};
 use crate::plan::{PlanKind, Step};
 use crate::registry::{FactQuery, Facts};
-use crate::swarm::GroupKey;
-use crate::swarm::Service;
+use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 

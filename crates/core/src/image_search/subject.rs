@@ -24,9 +24,6 @@ pub enum SearchSubject {
 
 impl SearchSubject {
     /// Parses a digest, with or without its repository, or a repository with or without a tag.
-    ///
-    /// # Errors
-    /// If the text is neither.
     pub fn image(text: &str) -> Result<Self, RefError> {
         let text = text.trim();
         let bare = text.strip_prefix('@').unwrap_or(text);

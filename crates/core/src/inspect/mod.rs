@@ -10,8 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::contract::{Contract, ContractViolation, PlatformImage, violations};
 use super::image::{Digest, ImageRef, Platform};
 use super::registry::{Fact, Facts, ImageFilesState, ImageInfo, IndexEntry, LookupError, ResolvedImage};
-use crate::registry::FactQuery;
-use crate::registry::{BaseStatus, base_verdict};
+use crate::registry::{BaseStatus, FactQuery, base_verdict};
 
 /// A reference, the options of an inspection, and the facts known so far.
 #[derive(Clone, Copy, Debug)]
@@ -58,7 +57,6 @@ pub struct PlatformDetails<'a> {
     pub platform: Option<&'a Platform>,
     /// The variant of the architecture, such as `v8`; may be empty.
     pub variant: &'a str,
-    /// The digest of the manifest for this platform.
     pub manifest: &'a Digest,
     /// The image's description, or the state of its query.
     pub about: Result<&'a ImageInfo, &'a Fact<std::sync::Arc<ImageInfo>>>,
@@ -66,17 +64,11 @@ pub struct PlatformDetails<'a> {
 
 impl<'a> InspectionInput<'a> {
     /// Returns the registry's answer for the reference: digest and platforms.
-    ///
-    /// # Errors
-    /// The reason why the answer is missing.
     pub fn named(&self) -> Result<&'a ResolvedImage, MissingInfo> {
         known(self.facts.image(&self.image.text))
     }
 
     /// Returns the description of the digest that the reference names: an index or a single image.
-    ///
-    /// # Errors
-    /// The reason why the description is missing.
     pub fn image_info(&self) -> Result<&'a ImageInfo, MissingInfo> {
         let digest = &self.named()?.digest;
         known(self.facts.image_info(&self.image.by_digest(digest))).map(AsRef::as_ref)
@@ -84,9 +76,6 @@ impl<'a> InspectionInput<'a> {
 
     /// Returns the description of the image whose details are shown: that of the requested platform, else
     /// the default one.
-    ///
-    /// # Errors
-    /// The reason why the description is missing.
     pub fn shown(&self) -> Result<&'a ImageInfo, MissingInfo> {
         let about = self.image_info()?;
         let Some(platform) = self.platform.filter(|platform| about.platform.as_ref() != Some(*platform)) else {
@@ -99,9 +88,6 @@ impl<'a> InspectionInput<'a> {
     }
 
     /// Returns the images of all platforms to inspect, in the order of the index.
-    ///
-    /// # Errors
-    /// The reason why the list is missing.
     pub fn made(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
         let about = self.image_info()?;
         if about.entries.is_empty() {

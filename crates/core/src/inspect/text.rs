@@ -5,8 +5,9 @@ use std::time::Duration;
 use super::{ContractVerdict, InspectionInput, MissingInfo, PlatformDetails, images, platforms};
 use crate::check::failure;
 use crate::image_tag::constancy;
-use crate::registry::{BASE_DIGEST, BASE_NAME, BaseStatus};
-use crate::registry::{FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress};
+use crate::registry::{
+    BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress,
+};
 use crate::size::size;
 use crate::time::{Time, age};
 

@@ -1,15 +1,11 @@
 //! Information about a reference, in the `--json` format.
 
 use super::{ContractVerdict, InspectionInput, MissingInfo};
-use crate::registry::BaseStatus;
-use crate::registry::ImageFilesState;
+use crate::registry::{BaseStatus, ImageFilesState};
 use crate::wire::v1;
 
 impl InspectionInput<'_> {
     /// Builds the `--json` view. `files` adds the paths that were read.
-    ///
-    /// # Errors
-    /// The reason why information is missing.
     pub fn wire(&self, files: bool) -> Result<v1::ImageInspectOutput, MissingInfo> {
         let (named, index, about) = (self.named()?, self.image_info()?, self.shown()?);
         let platforms = self.made()?.into_iter().map(|made| v1::InspectPlatformImage {

@@ -18,9 +18,7 @@ const LARGE_LOG: usize = 128 * 1024;
 /// One config of the journal, as far as it can be read.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AuditedConfig {
-    /// The config's id.
     pub id: String,
-    /// The config's name.
     pub name: String,
     /// The config's version index.
     pub index: u64,

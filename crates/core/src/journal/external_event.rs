@@ -131,22 +131,18 @@ pub enum ExternalEventKind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ServiceAction {
-    /// It created the service.
     Created,
     /// It edited the service's spec.
     Edited,
-    /// It removed the service.
     Removed,
 }
 
 /// The service that an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventService<'a> {
-    /// The service's group.
     pub group: &'a GroupKey,
     /// The engine's id of the service.
     pub id: &'a ServiceId,
-    /// The service's name.
     pub name: &'a str,
     /// The member of the group that the service belongs to.
     pub member: &'a str,
@@ -251,7 +247,6 @@ impl ExternalEvent {
         self.service().map(|service| service.group)
     }
 
-    /// Returns the time of the event.
     pub(crate) fn when(&self) -> EventTime {
         EventTime { at: self.at, engine_at: self.engine_at, is_seen_time: self.is_seen_time }
     }

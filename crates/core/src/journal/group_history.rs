@@ -220,7 +220,6 @@ impl GroupHistory {
         self.entries.values().rev()
     }
 
-    /// Returns the newest change.
     pub fn newest(&self) -> Option<&ChangeEntry> {
         self.entries.values().next_back()
     }

@@ -25,7 +25,6 @@ pub struct LocalEvent {
     pub v: u32,
     /// The time by this machine's clock.
     pub at: Time,
-    /// The change's id.
     pub change: ChangeId,
     /// The group that the change belongs to; `None` for an event of a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -70,7 +69,6 @@ pub enum LoggedEventKind {
     Unit {
         /// The unit's index in the plan.
         unit: usize,
-        /// The unit's new state.
         state: UnitState,
     },
     /// A note for display.
@@ -89,10 +87,7 @@ pub enum LoggedEventKind {
         record: Box<ChangeRecord>,
     },
     /// An event of the cluster that no change explains.
-    Happened {
-        /// The event.
-        happened: Box<ExternalEvent>,
-    },
+    Happened { happened: Box<ExternalEvent> },
 }
 
 impl LocalEvent {

@@ -21,7 +21,6 @@ const BYTES: usize = 4_000_000;
 /// One config of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StoredConfig {
-    /// The config's id.
     pub id: String,
     /// The size of data, name and labels, in bytes.
     pub bytes: usize,

@@ -42,7 +42,6 @@ pub struct SlotContent {
     pub owner: String,
     /// The heartbeat: a counter of the owner's writes.
     pub beat: u64,
-    /// The state of the change.
     pub state: ChangeState,
     /// The state of each unit, in the plan's order.
     pub units: Vec<UnitState>,

@@ -23,13 +23,11 @@ pub struct TextStyle {
     pub from: u32,
     /// The colour; `None` for that of plain text.
     pub tint: Option<Tint>,
-    /// Set for bold text.
     pub bold: bool,
 }
 
 /// A colour of text, as far as it is kept apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "their names say it")]
 pub enum Tint {
     Red,
     Amber,
@@ -55,7 +53,6 @@ impl StyledText {
         Self { text: text.into(), styles: styles.into(), is_cut: false }
     }
 
-    /// Returns the text.
     pub fn as_str(&self) -> &str {
         &self.text
     }

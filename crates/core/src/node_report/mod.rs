@@ -19,7 +19,6 @@ use crate::swarm::{
 use crate::time::Time;
 use crate::world::World;
 
-/// The report on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeReport {
     /// The conditions in which it takes no new tasks.

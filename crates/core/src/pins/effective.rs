@@ -4,10 +4,8 @@ use crate::history::last_healthy;
 use crate::image::ImageRef;
 use crate::image_tag::{PgEdgeTag, Version};
 use crate::pins::{MANIFEST, PinDoc, PinScope};
-use crate::registry::{Fact, Facts};
-use crate::registry::{VersionEntry, VersionManifest};
-use crate::swarm::Service;
-use crate::swarm::{GroupKey, is_postgres};
+use crate::registry::{Fact, Facts, VersionEntry, VersionManifest};
+use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::world::World;
 
 /// The origin of an effective image.
@@ -28,7 +26,6 @@ pub enum ImageOrigin {
 pub struct EffectiveImage {
     /// The image text; `None` if it is unknown.
     pub image: Option<String>,
-    /// The origin of the image.
     pub origin: ImageOrigin,
     /// The version label and the manifest's source, `17.9_5 (built in)`, if the image is from the version manifest.
     pub version: Option<String>,
@@ -158,8 +155,7 @@ mod tests {
 
     use super::*;
     use crate::pins::read;
-    use crate::registry::{FactSource, FactUpdate};
-    use crate::registry::{REPOSITORY_HOST, VersionManifestOrigin as From};
+    use crate::registry::{FactSource, FactUpdate, REPOSITORY_HOST, VersionManifestOrigin as From};
     use crate::sample;
     use crate::world::Observation;
 

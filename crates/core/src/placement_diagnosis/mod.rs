@@ -69,7 +69,6 @@ impl PendingReason {
 /// A node, judged for one more task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSuitability {
-    /// The node's id.
     pub id: NodeId,
     /// The host name, with the start of the id if several nodes share it.
     pub name: String,

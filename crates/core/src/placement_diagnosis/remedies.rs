@@ -8,8 +8,7 @@ use crate::history::{TargetSearch, node_conditions, way_back};
 use crate::id::{NodeId, ServiceId};
 use crate::image::short;
 use crate::registry::Facts;
-use crate::sanitize::clean;
-use crate::sanitize::quoted;
+use crate::sanitize::{clean, quoted};
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
     member_of, share_slot,

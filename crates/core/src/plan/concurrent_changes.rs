@@ -157,7 +157,6 @@ mod tests {
         Goal::Scale { group, replicas: [(service.to_owned(), ReplicaTarget::Count(to))].into() }
     }
 
-    /// Returns the slot of a change with this plan.
     fn slot(plan: &Plan, state: ChangeState, owner: &str) -> ChangeSlot {
         let labels = SlotContent {
             group: plan.group.to_string(),

@@ -105,7 +105,6 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Returns whether a service is in the scope.
     pub fn holds(&self, service: &Service) -> bool {
         self.names(&member_of(service), &service.name)
     }

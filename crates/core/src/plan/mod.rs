@@ -25,15 +25,15 @@ pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption, needs_stop_f
 pub use overrides::GUESSES;
 pub use planner::{PlanDraft, plan, plural};
 pub use saved::{SavedPlan, SavedPlanError};
-pub use steps::image::judge::assess as assess_image;
+pub use steps::image::judge::assess_image;
 pub use steps::image::{CredentialOrigin, ImageStep};
 pub(crate) use steps::node::drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
-pub use steps::node::judge::{NodeObservation, assess as assess_node};
+pub use steps::node::judge::{NodeObservation, assess_node};
 pub(crate) use steps::node::manager_votes::ManagerVotes;
 pub use steps::node::removal::{REJOIN, removal_obstacle};
-pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast, at_most};
+pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub use steps::node::{NodeAction, NodeStep};
-pub use steps::scale::judge::assess as assess_scale;
+pub use steps::scale::judge::assess_scale;
 pub use steps::scale::planning::forbids_scaling;
 pub use steps::scale::{Replicas, ScaleStep, counted as counted_replicas};
 pub use steps::{

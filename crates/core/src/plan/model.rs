@@ -72,7 +72,6 @@ pub struct Plan {
     /// The engine's id of the swarm.
     #[serde(default)]
     pub swarm: String,
-    /// The group that the plan is for.
     pub group: GroupKey,
     /// The number of the group's newest change at the time of planning: the new change will be number
     /// `parent + 1`.
@@ -102,7 +101,6 @@ pub struct Plan {
 pub struct PlacedImageStep<'a> {
     /// Its index in the plan.
     pub at: usize,
-    /// The step.
     pub step: &'a Step,
     /// Its data.
     pub image: &'a ImageStep,
@@ -141,12 +139,12 @@ impl Plan {
     }
 
     /// Returns the step about the image of a service, also if it changes nothing.
-    pub fn image_step(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
+    pub(crate) fn image_step(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
         self.image_steps().find(|placed| placed.image.service == *service)
     }
 
     /// Returns the step that updates the image of a service.
-    pub fn image_update(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
+    pub(crate) fn image_update(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
         self.image_updates().find(|placed| placed.image.service == *service)
     }
 
@@ -161,7 +159,7 @@ impl Plan {
     }
 
     /// Returns the words before the new image in a line about the plan: `rollback to `. Empty for an edit of pins.
-    pub fn image_verb(&self) -> &'static str {
+    pub(crate) fn image_verb(&self) -> &'static str {
         let has = |is: fn(&Step) -> bool| self.active().any(|(_, step)| is(step));
         match self.kind {
             PlanKind::Rollback if has(Step::undoes_rollback) => "undo rollback, to ",

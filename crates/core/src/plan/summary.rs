@@ -1,6 +1,7 @@
 //! A plan in one line: for the journal, the history and the screens.
 
-use super::{Plan, PlanKind, Step, UnitAction, Values, at_most, plural};
+use super::steps::node::task_forecast::at_most;
+use super::{Plan, PlanKind, Step, UnitAction, Values, plural};
 use crate::image::{ImageRef, image_at};
 use crate::sanitize::clean;
 
@@ -90,7 +91,7 @@ impl Plan {
     }
 
     /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.
-    pub fn describe_nodes(&self) -> String {
+    pub(crate) fn describe_nodes(&self) -> String {
         let is_last = |(at, step): &(usize, &Step)| {
             !self.active().any(|(later, other)| later > *at && other.target() == step.target())
         };

@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use super::table::PRODUCTS;
 use super::{DataStep, Product, Upgrade, name_words};
 use crate::image::ImageRef;
-use crate::image_tag::TagScheme;
-use crate::image_tag::Version;
+use crate::image_tag::{TagScheme, Version};
 use crate::registry::ImageInfo;
 use crate::release::Release;
 

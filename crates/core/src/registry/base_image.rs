@@ -6,8 +6,7 @@
 use std::collections::BTreeSet;
 
 use crate::image::{Digest, ImageRef};
-use crate::registry::FactQuery;
-use crate::registry::{Fact, Facts, ImageInfo, ImageLayer, ResolvedImage};
+use crate::registry::{Fact, FactQuery, Facts, ImageInfo, ImageLayer, ResolvedImage};
 use crate::time::Time;
 
 /// The annotation that holds the reference of the base image.
@@ -175,8 +174,7 @@ mod tests {
 
     use super::*;
     use crate::image::Platform;
-    use crate::registry::LookupError;
-    use crate::registry::{FactSource, FactUpdate, IndexEntry};
+    use crate::registry::{FactSource, FactUpdate, IndexEntry, LookupError};
     use crate::sample::NOW;
 
     fn digest(nth: u8) -> Digest {

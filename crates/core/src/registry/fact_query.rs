@@ -24,7 +24,6 @@ pub enum FactQuery {
     Versions,
     /// The task history of a service, by the service's id.
     Tasks(ServiceId),
-    /// The record of a change, by the change's id.
     Record(ChangeId),
     /// The slots of the journal: the state of all changes.
     Journal,

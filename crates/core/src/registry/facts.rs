@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
+use crate::problem::Problem;
 use crate::contract::{Contract, Contracts};
 use crate::image::{Digest, ImageRef, digest_of};
 use crate::registry::VersionManifest;
@@ -123,7 +124,6 @@ impl Facts {
         of(&self.packages, reference)
     }
 
-    /// Returns the tags of a repository.
     pub fn tags(&self, repository: &str) -> &Fact<Arc<Tags>> {
         of(&self.tags, repository)
     }
@@ -157,11 +157,7 @@ impl Facts {
         self.bases.get(&image.canonical_repository()).map(String::as_str)
     }
 
-    /// Returns the contract with this name.
-    ///
-    /// # Errors
-    /// A message and a hint, if the contract does not exist or has mistakes.
-    pub fn contract(&self, name: &str) -> Result<Contract, (String, String)> {
+    pub fn contract(&self, name: &str) -> Result<Contract, Problem> {
         self.contracts.get(name)
     }
 

@@ -47,7 +47,6 @@ pub struct LayerReadProgress {
 /// The files of an image, or the progress of reading them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageFilesState {
-    /// Reading in progress.
     Reading(LayerReadProgress),
     /// All entries of the file tree, sorted by path.
     Known(Arc<Vec<FileEntry>>),

@@ -104,7 +104,6 @@ pub struct ImageConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BuildStep {
-    /// The time of the step.
     pub created: Option<Time>,
     /// The command as the builder recorded it. Values of variables and build arguments are left out: they
     /// may hold secrets.

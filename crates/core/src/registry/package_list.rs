@@ -46,9 +46,6 @@ struct SpdxPackage {
 
 impl Package {
     /// Reads the packages from an in-toto statement with an SPDX document.
-    ///
-    /// # Errors
-    /// If the text is none.
     pub fn read_all(statement: &[u8]) -> Result<Vec<Self>, serde_json::Error> {
         let read: SpdxStatement = serde_json::from_slice(statement)?;
         let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };

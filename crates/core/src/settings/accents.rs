@@ -9,7 +9,6 @@ use crate::contract::Glob;
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
 /// The colour of an accent: one of the tints that every theme has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names of colours")]
 pub enum AccentColor {
     Red,
     Amber,

@@ -53,7 +53,6 @@ pub struct ClusterGuard {
 }
 
 impl ClusterGuard {
-    /// Returns whether the guard is for a cluster with this name.
     pub(super) fn is_for(&self, name: &str) -> bool {
         self.cluster.matches(name)
     }

@@ -143,9 +143,7 @@ pub enum EndpointSetting {
 /// The names that settings can choose from.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AvailableNames<'t> {
-    /// The available keymaps.
     pub keymaps: Vec<&'t str>,
-    /// The available themes.
     pub themes: Vec<&'t str>,
 }
 

@@ -67,11 +67,8 @@ impl<'t> SourceText<'t> {
 /// A key and its value, with their byte ranges in the text.
 #[derive(Debug)]
 pub struct TomlEntry<'a, 't> {
-    /// The key.
     pub key: &'a str,
-    /// The range of the key.
     pub key_span: Range<usize>,
-    /// The value.
     pub value: &'a DeValue<'t>,
     /// The range of the value.
     pub span: Range<usize>,

@@ -54,7 +54,6 @@ impl GroupKind {
 /// The identity of a group; its text form is `database/ID`, `stack/NAME`, `service/NAME` or `swarm/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupKey {
-    /// The kind of the group.
     pub kind: GroupKind,
     /// The database's id, or the stack's or service's name.
     pub name: String,

@@ -52,7 +52,6 @@ pub(crate) use tasks_ended_by_scaling::scale_down;
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// The node's id.
     pub id: NodeId,
     /// The host name.
     pub hostname: String,
@@ -226,7 +225,6 @@ pub struct UntouchedHash(pub String);
 /// The rules by which a spec chooses nodes, besides its platforms.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlacementRules {
-    /// The placement constraints.
     pub constraints: Vec<String>,
     /// What else its tasks need of their node.
     pub needs: TaskNeeds,
@@ -235,7 +233,6 @@ pub struct PlacementRules {
 /// One service of the swarm, from `/services`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Service {
-    /// The service's id.
     pub id: ServiceId,
     /// The service's name, with the stack's prefix where it has one.
     pub name: String,
@@ -271,7 +268,6 @@ pub struct Service {
     pub needs: TaskNeeds,
     /// The memory limit of each task in bytes; `None` for none.
     pub memory_limit: Option<u64>,
-    /// The update policy.
     pub policy: UpdatePolicy,
     /// The condition under which ended tasks are started again.
     pub restart: RestartCondition,

@@ -36,9 +36,7 @@ pub struct SpecNames {
     pub mounts: NameList,
     /// The ids of the networks.
     pub networks: NameList,
-    /// The names of the secrets.
     pub secrets: NameList,
-    /// The names of the configs.
     pub configs: NameList,
     /// The names of the environment variables.
     pub environment: NameList,

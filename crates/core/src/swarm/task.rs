@@ -22,9 +22,7 @@ pub struct RestartLimit {
 /// One task of a service, from `/tasks`. A swarm in trouble has tens of thousands, so they share what they have in common.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Task {
-    /// The task's id.
     pub id: String,
-    /// The id of its service.
     pub service: ServiceId,
     /// The slot number among the service's replicas; `None` for global services.
     pub slot: Option<u64>,
@@ -42,7 +40,6 @@ pub struct Task {
     pub rest: Option<Arc<UntouchedHash>>,
     /// The parts of that rest; known whenever its hash is.
     pub parts: Option<Arc<TemplateParts>>,
-    /// The state that the task is in.
     pub state: TaskState,
     /// The state that the swarm wants the task to be in.
     pub desired: TaskState,

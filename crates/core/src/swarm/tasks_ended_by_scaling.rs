@@ -13,9 +13,7 @@ const MOST: usize = 12;
 /// The tasks that end and that stay when a service is scaled down, by slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ScaleDown<'a> {
-    /// The tasks that end.
     pub ends: Vec<&'a Task>,
-    /// The tasks that stay.
     pub stays: Vec<&'a Task>,
 }
 

@@ -9,7 +9,6 @@ use crate::id::NodeId;
 pub struct EngineInfo {
     /// The swarm's id, as `/info` reports it.
     pub swarm: String,
-    /// The node id of this engine.
     pub node: NodeId,
     /// The host name of this engine.
     pub host: String,

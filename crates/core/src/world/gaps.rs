@@ -3,24 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::World;
+use crate::problem::Problem;
 use crate::plan::plural;
 use crate::swarm::GroupKey;
-
-/// The reason why the journal cannot be read: changes, pins and drift are then not known.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JournalReadError {
-    /// The failed call, with its cause.
-    pub why: String,
-    /// The hint for the operator.
-    pub hint: String,
-}
 
 /// A list of the engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ApiList {
-    /// That of the nodes.
     Nodes,
-    /// That of the services.
     Services,
     /// That of the tasks that should run.
     Tasks,
@@ -44,7 +34,7 @@ impl ApiList {
 
 impl World {
     /// Returns the reason why the journal is not known, if it could not be read.
-    pub fn journal_fault(&self) -> Option<&JournalReadError> {
+    pub fn journal_fault(&self) -> Option<&Problem> {
         self.journal_fault.as_ref().filter(|_| !self.slots_read)
     }
 

@@ -13,7 +13,6 @@ const KEPT: Duration = Duration::from_secs(120);
 /// An edit of a node's role or labels.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodeEdit {
-    /// The node's id.
     pub(crate) node: NodeId,
     /// Its host name.
     pub(crate) name: String,

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::{ApiList, CallHealth, ConnectionState, EngineInfo, JournalReadError, World};
+use super::{ApiList, CallHealth, ConnectionState, EngineInfo, World};
+use crate::problem::Problem;
 use crate::id::{ChangeId, NodeId, ServiceId};
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
 use crate::plan::ChangeRecord;
-use crate::swarm::GroupKey;
-use crate::swarm::{Node, Service, Task};
+use crate::swarm::{GroupKey, Node, Service, Task};
 
 /// One observation of the cluster, the input of [`World::apply`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Observation {
-    /// The state of the connection.
     Link(ConnectionState),
     /// What the calls to the cluster show while it answers.
     Calls(CallHealth),
@@ -50,14 +49,12 @@ pub enum Observation {
     },
     /// The whole task history that the swarm keeps of a service.
     Tasks {
-        /// The service's id.
         service: ServiceId,
         /// All tasks, running and ended.
         tasks: Vec<Task>,
     },
     /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
     OnNode {
-        /// The node's id.
         node: NodeId,
         /// Its tasks, running and ended.
         tasks: Vec<Task>,
@@ -69,21 +66,19 @@ pub enum Observation {
     /// The complete list of the journal's slots.
     Slots(Vec<ChangeSlot>),
     /// A failed attempt to list the journal's slots.
-    UnreadableJournal(JournalReadError),
+    UnreadableJournal(Problem),
     /// The current state of one slot.
     ChangeSlot(Box<ChangeSlot>),
     /// The current state of one slot whose owner shows no sign of life.
     Silent(Box<ChangeSlot>),
     /// The result of a lookup of a change's record.
     Record {
-        /// The change's id.
         change: ChangeId,
         /// The record; `None` if it does not exist.
         record: Option<Box<ChangeRecord>>,
     },
     /// A change's record that exists and cannot be read.
     UnreadableRecord {
-        /// The change's id.
         change: ChangeId,
         /// The record's config, and why it cannot be read.
         record: UnreadableRecord,

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::World;
-use super::{ApiList, Removal};
+use super::{ApiList, Removal, World};
 use crate::id::ServiceId;
 use crate::swarm::{GroupKey, Service, member_of};
 use crate::time::Time;

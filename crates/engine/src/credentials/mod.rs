@@ -28,7 +28,6 @@ pub use pinnace_core::redacted::Redacted;
 /// The time after which a helper that failed is asked again.
 const AGAIN: Duration = Duration::from_secs(30);
 
-/// The credentials for one registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistryCredential {
     /// A user, and a password or an access token.

@@ -46,9 +46,6 @@ pub struct Distribution {
 
 impl Docker {
     /// Requests the engine's version.
-    ///
-    /// # Errors
-    /// A fault if the engine does not answer.
     pub async fn version(&self) -> Result<EngineVersion, DockerError> {
         let what = "asking the engine for its version";
         let told = self

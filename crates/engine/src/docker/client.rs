@@ -214,9 +214,6 @@ impl Docker {
     }
 
     /// Returns the engine's own API version; it is requested once.
-    ///
-    /// # Errors
-    /// The same as [`Docker::ping`].
     pub async fn api(&self) -> Result<String, DockerError> {
         let known = self.inner.api.read().ok().and_then(|api| api.clone());
         match known {

@@ -29,7 +29,6 @@ const LIST: Duration = Duration::from_secs(30);
 /// A stored config. Its labels are exact, not cleaned, as they are written back: clean them before they are shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigObject {
-    /// The config's id.
     pub id: String,
     /// The version index, for the compare-and-swap of label updates.
     pub index: u64,
@@ -87,9 +86,6 @@ pub(super) fn config(raw: &RawValue) -> Option<ConfigObject> {
 
 impl Docker {
     /// Lists the configs that have all these labels, each `key` or `key=value`. `read` takes what is needed of each.
-    ///
-    /// # Errors
-    /// A fault if the list cannot be read.
     pub async fn configs<T>(
         &self,
         labels: &[&str],
@@ -99,9 +95,6 @@ impl Docker {
     }
 
     /// Lists the configs whose names begin with one of these prefixes. `read` takes what is needed of each.
-    ///
-    /// # Errors
-    /// A fault if the list cannot be read.
     pub(crate) async fn configs_named<T>(
         &self,
         prefixes: &[&str],
@@ -157,9 +150,6 @@ impl Docker {
     }
 
     /// Returns whether a secret or a config exists, by its id. The body of the answer is not read: a config's has its data.
-    ///
-    /// # Errors
-    /// A fault if that is not known.
     pub(crate) async fn has_secret(&self, kind: SecretKind, id: &str) -> Result<bool, DockerError> {
         let word = kind.word();
         match self.get_stream(&format!("looking for a {word}"), &format!("/{word}s/{}", encoded(id))).await {
@@ -224,9 +214,6 @@ impl Docker {
     }
 
     /// Removes a config; succeeds if it does not exist.
-    ///
-    /// # Errors
-    /// A fault if it cannot be removed.
     pub async fn remove_config(&self, id_or_name: &str) -> Result<(), DockerError> {
         let path = format!("/configs/{}", encoded(id_or_name));
         match self.write("pruning the journal", Method::DELETE, &path, Bytes::new(), &[]).await {

@@ -1,15 +1,9 @@
 //! Errors of calls to an engine or a registry, with hints for the operator.
 
+use std::io;
+use std::time::Duration;
 
-use std::{io};
-use std::time::{Duration};
-
-use pinnace_core::sanitize::{clean};
-
-
-
-
-
+use pinnace_core::sanitize::clean;
 
 /// The API version of Docker 20.10. Older engines do not count the running tasks of a service in their lists
 /// (<https://docs.docker.com/reference/api/engine/version-history/>).
@@ -327,7 +321,6 @@ impl DockerError {
     }
 }
 
-
 // Certificates that engine or client refuse: the problem in few words, and the advice.
 
 /// A refused certificate.
@@ -377,8 +370,6 @@ impl CertificateProblem {
 }
 
 // Engines that cannot be reached: the cause in few words, and the advice.
-
-
 
 /// Returns the advice for a failed login or a failed `docker system dial-stdio`; `None` for other failures.
 pub(super) fn ssh_hint(why: &str, address: &str) -> Option<String> {
@@ -442,11 +433,10 @@ fn owning_group(address: &str) -> Option<String> {
     known.lines().find_map(of_line)
 }
 
-
 #[cfg(test)]
 mod tests {
-use super::{*};
-use crate::docker::{DockerError};
+    use super::*;
+    use crate::docker::DockerError;
 
     /// The messages in the engine's own wording (20.10.24).
     #[test]

@@ -128,9 +128,6 @@ impl Docker {
     ///
     /// With `since`, in seconds of the engine's clock, the stream begins with the stored events from that time on;
     /// the engine keeps 256 events of all types together.
-    ///
-    /// # Errors
-    /// A fault if the stream cannot be opened.
     pub async fn events(&self, since: Option<i64>) -> Result<EventStream, DockerError> {
         let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node", "config"])]);
         let since = since.map(|since| format!("&since={since}")).unwrap_or_default();

@@ -10,26 +10,24 @@
 mod placement_inputs;
 mod task_decoder;
 
-use std::collections::{BTreeMap};
-use std::time::{Duration};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-use serde::{Deserialize};
-use serde_json::{Value};
-use serde_json::value::{RawValue};
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
 
-use pinnace_core::image::{Platform};
-use pinnace_core::sanitize::{clean};
+use super::spec_fields;
+use pinnace_core::image::Platform;
+use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::{SecretKind, SecretReference};
-use pinnace_core::swarm::{Availability, FailureAction, HealthCheck, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role, Service, ServiceMode, SpecDifference, SpecNames, UpdatePolicy, UpdateState, UpdateStatus, WritableMount};
-use pinnace_core::time::{Time};
-use super::{spec_fields};
+use pinnace_core::swarm::{
+    Availability, FailureAction, HealthCheck, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role,
+    Service, ServiceMode, SpecDifference, SpecNames, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
+};
+use pinnace_core::time::Time;
 
 pub(super) use task_decoder::TaskDecoder;
-
-
-
-
-
 
 /// Returns the value at a path of members, such as `/Spec/Name`; `None` if a member is absent. Unlike a JSON pointer it knows no
 /// indexes and no escapes, which takes a tenth of the time.
@@ -304,10 +302,7 @@ fn update(value: &Value) -> Option<UpdateStatus> {
     })
 }
 
-
 // The conversion of the names in a service spec. Values of environment variables are cut off here.
-
-
 
 /// Reads the names in a service spec.
 fn spec_names(spec: &Value) -> SpecNames {
@@ -364,20 +359,16 @@ fn mount(mount: &Value) -> String {
     format!("{source}:{}{}", text(mount, "/Target"), if flag(mount, "/ReadOnly") { ":ro" } else { "" })
 }
 
-
 #[cfg(test)]
 mod tests {
-use std::sync::{Arc, Mutex};
+    use std::sync::{Arc, Mutex};
 
-use serde_json::{Value, json};
-use serde_json::value::{RawValue};
+    use serde_json::value::RawValue;
+    use serde_json::{Value, json};
 
-use super::{*};
-use crate::docker::{configs, events, json_decoder, read};
-use crate::docker::fake_engine::{FakeEngine, Reply, capture};
-
-
-
+    use super::*;
+    use crate::docker::fake_engine::{FakeEngine, Reply, capture};
+    use crate::docker::{configs, events, json_decoder, read};
 
     /// Returns the JSON pointers of all members and elements of a value.
     fn pointers(value: &Value) -> Vec<String> {

@@ -94,9 +94,6 @@ impl Docker {
     }
 
     /// Opens a log, once it may be opened.
-    ///
-    /// # Errors
-    /// A fault if the log cannot be opened.
     pub async fn logs(&self, of: LogTarget<'_>, range: LogRange) -> Result<LogStream, DockerError> {
         let turn = self.log_turn(range).await;
         self.logs_in_turn(turn, of, range).await
@@ -106,9 +103,6 @@ impl Docker {
     ///
     /// A node that does not answer delays only the end of the stream, by 20 s or for ever: the lines of the others come at
     /// once, and go on coming (measured on 28.5).
-    ///
-    /// # Errors
-    /// A fault if the log cannot be opened.
     pub(crate) async fn logs_in_turn(
         &self,
         turn: LongTurn,

@@ -57,8 +57,7 @@ mod tests {
     use crate::docker::fake_engine::{FakeEngine, Reply, capture, capture_bytes};
     use crate::docker::logs::{LogRange, LogStream, LogTarget};
     use crate::docker::read::TaskFilter;
-    use crate::docker::service_update::SpecEditState;
-    use crate::docker::service_update::UpdateCredentials;
+    use crate::docker::service_update::{SpecEditState, UpdateCredentials};
     use crate::docker::{Docker, DockerError};
     use pinnace_core::journal::Direction;
     use pinnace_core::logs::LogOrigin;

@@ -1,24 +1,18 @@
 //! The read calls for nodes, services, tasks and the engine's info, in the core's types.
 
+use std::cmp::Reverse;
 
-use std::cmp::{Reverse};
-
+use serde_json::value::RawValue;
 use serde_json::{Value, from_slice};
-use serde_json::value::{RawValue};
 
+use super::client::{Docker, encoded, filters};
+use super::error::DockerError;
+use super::json_decoder;
+use super::json_decoder::TaskDecoder;
 use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::{clean};
+use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::world::{EngineInfo, Observation};
-use super::{json_decoder};
-use super::client::{Docker, encoded, filters};
-use super::error::{DockerError};
-use super::json_decoder::{TaskDecoder};
-
-
-
-
-
 
 /// The tasks to list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,9 +62,6 @@ impl Docker {
     }
 
     /// Lists all nodes, and counts those that cannot be understood.
-    ///
-    /// # Errors
-    /// The same as [`Docker::nodes`].
     pub(crate) async fn list_nodes(&self) -> Result<ApiListing<Node>, DockerError> {
         let what = "reading the nodes";
         let body = self.get_bytes(what, "/nodes").await?;
@@ -108,9 +99,6 @@ impl Docker {
     }
 
     /// Lists tasks, and counts those that cannot be understood.
-    ///
-    /// # Errors
-    /// The same as [`Docker::tasks`].
     pub(crate) async fn list_tasks(&self, which: TaskFilter<'_>) -> Result<ApiListing<Task>, DockerError> {
         let what = "reading the tasks";
         let running = ("desired-state", &["running"][..]);
@@ -143,18 +131,12 @@ impl Docker {
     }
 
     /// Reads the engine's info.
-    ///
-    /// # Errors
-    /// A fault if the engine does not answer.
     pub async fn info(&self) -> Result<SystemInfo, DockerError> {
         let value: Value = self.get("reading the engine's info", "/info").await?;
         Ok(read_info(&value, self.api().await?))
     }
 
     /// Reads the name of a network, by its id; a network that no longer exists has none.
-    ///
-    /// # Errors
-    /// A fault if the engine does not answer.
     pub(crate) async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
         let what = "reading a network";
         let name = match self.get_bytes(what, &format!("/networks/{}", encoded(id))).await {
@@ -251,10 +233,6 @@ fn keep_newest_of_slots(tasks: &mut Vec<Task>) {
 const MANY: usize = 2000;
 /// The most tasks of one slot that are kept then.
 const KEPT: usize = 50;
-
-
-
-
 
 #[cfg(test)]
 mod tests {

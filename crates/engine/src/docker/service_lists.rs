@@ -53,17 +53,11 @@ impl KnownServices {
 
 impl Docker {
     /// Lists all services with their task counts, or those with these ids; ids that no longer exist are left out.
-    ///
-    /// # Errors
-    /// The same as [`Docker::nodes`].
     pub async fn services(&self, ids: Option<&[ServiceId]>) -> Result<Vec<Service>, DockerError> {
         Ok(self.list_services(ids).await?.items)
     }
 
     /// Lists services like [`Docker::services`], and counts those that cannot be understood.
-    ///
-    /// # Errors
-    /// The same as [`Docker::nodes`].
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
         listing(SERVICES, &self.get_services(ids).await?, |raw| self.read_service(raw))
     }
@@ -83,9 +77,6 @@ impl Docker {
     }
 
     /// Lists all services or those with these ids like [`Docker::list_services`], and leaves out those that are known.
-    ///
-    /// # Errors
-    /// The same as [`Docker::nodes`].
     pub(crate) async fn list_changed_services(
         &self,
         ids: Option<&[ServiceId]>,

@@ -147,9 +147,6 @@ impl Docker {
     ///
     /// It restarts nothing but moves the version, so no other post at that version can succeed any more. Do not use
     /// it for jobs, which may run again, or during a paused rollout, which any edit continues, unless that is the aim.
-    ///
-    /// # Errors
-    /// The same as [`Docker::post`].
     pub async fn post_as_read(&self, revision: &ServiceRevision) -> Result<UpdateReply, DockerError> {
         let what = format!("fencing service {}", revision.service.name);
         self.post_body(&what, revision, revision.raw.clone(), &UpdateCredentials::Stored).await

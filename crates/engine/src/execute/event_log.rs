@@ -3,7 +3,6 @@
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::plan::ChangeRecord;
 
-/// Logs an event of a change.
 pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
     let (change, plan) = (&record.change, &record.plan);
     let name = |unit: &usize| plan.units.get(*unit).map_or("", |unit| unit.name.as_str());

@@ -130,10 +130,7 @@ pub enum StartRefusal {
     },
     /// The record of an unfinished change is that of another change.
     #[error("change {change} cannot be resumed: its record is that of another change")]
-    Misplaced {
-        /// The id of the change.
-        change: ChangeId,
-    },
+    Misplaced { change: ChangeId },
     /// The claim may or may not have succeeded.
     #[error("not started: {why}; the claim may still appear in the history; no service was changed")]
     Unknown {

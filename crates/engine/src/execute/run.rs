@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, ExecutionStep, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
 };
-use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
+use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, UnitState, UpdateIntent};
 use pinnace_core::plan::{ChangeRecord, Inverse, Step};
 use pinnace_core::problem::Problem;
@@ -288,7 +288,7 @@ impl ChangeRun {
         })
         .await?;
         self.emit(ChangeEventKind::Unit { unit, state });
-        self.note(DiskKind::Unit { unit, state }).await;
+        self.note(LoggedEventKind::Unit { unit, state }).await;
         Ok(())
     }
 
@@ -320,7 +320,7 @@ impl ChangeRun {
     }
 
     /// Adds an entry to the local log; after the claim a failure is only reported.
-    async fn note(&mut self, kind: DiskKind) {
+    async fn note(&mut self, kind: LoggedEventKind) {
         let Some(disk) = self.cluster.local_log(&self.record.plan.swarm) else { return };
         let written = disk
             .append(&LocalEvent::new(
@@ -370,7 +370,7 @@ impl ChangeRun {
         })
         .await?;
         self.emit(ChangeEventKind::Ended { state, text });
-        self.note(DiskKind::End { state }).await;
+        self.note(LoggedEventKind::End { state }).await;
         let _ = self.cluster.journal.put_log(&self.record.change, &self.owner, &self.log).await;
         let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;
         Ok(())

@@ -16,7 +16,7 @@ use crate::observe::confirmed_nodes;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress};
 use pinnace_core::id::ChangeId;
-use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind as DiskKind};
+use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState};
 use pinnace_core::plan::{ChangeRecord, Plan, Target};
 use pinnace_core::sanitize::clean;
@@ -53,21 +53,21 @@ pub(super) async fn begin(
             why: format!("its record would be {size} bytes, and the swarm's limit is {RECORD_LIMIT}"),
         });
     }
-    note(&cluster, &record, DiskKind::Prepare { record: Box::new(record.clone()) }).await?;
+    note(&cluster, &record, LoggedEventKind::Prepare { record: Box::new(record.clone()) }).await?;
     let claimed = claim(&cluster, &record, &options.by, admitted.reason()).await;
     let (slot, sent) = match claimed {
         Ok(claimed) => claimed,
         Err(refusal) => {
             let why = refusal.to_string();
             let kind = match &refusal {
-                StartRefusal::Lost { .. } => DiskKind::Note { text: why },
-                _ => DiskKind::Refused { why },
+                StartRefusal::Lost { .. } => LoggedEventKind::Note { text: why },
+                _ => LoggedEventKind::Refused { why },
             };
             let _ = note(&cluster, &record, kind).await;
             return Err(refusal);
         }
     };
-    let noted = note(&cluster, &record, DiskKind::Claimed { seq: slot.seq, config: slot.config.clone() }).await;
+    let noted = note(&cluster, &record, LoggedEventKind::Claimed { seq: slot.seq, config: slot.config.clone() }).await;
     let units = record.plan.units.len();
     let begun = ChangeEventKind::Begun {
         seq: slot.seq,
@@ -110,7 +110,7 @@ pub(super) async fn may_update(cluster: &Cluster, plan: &Plan) -> Result<(), Sta
     cluster.docker.updates_pass(first.unwrap_or(Target::Nothing)).await.map_err(StartRefusal::Fault)
 }
 
-async fn note(cluster: &Cluster, record: &ChangeRecord, kind: DiskKind) -> Result<(), StartRefusal> {
+async fn note(cluster: &Cluster, record: &ChangeRecord, kind: LoggedEventKind) -> Result<(), StartRefusal> {
     let Some(disk) = cluster.local_log(&record.plan.swarm) else { return Ok(()) };
     let written =
         disk.append(&LocalEvent::new(cluster.docker.clock().now(), &record.change, &record.plan.group, kind)).await;

@@ -14,9 +14,6 @@ use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore, 
 /// The TLS settings of a connector, which may depend on the host.
 pub(crate) trait TlsConfigProvider: Send + Sync {
     /// Returns the settings for `host[:port]`.
-    ///
-    /// # Errors
-    /// Returns the reason why there are none.
     fn config<'a>(&'a self, authority: &'a str) -> BoxFuture<'a, Result<Arc<ClientConfig>, String>>;
 }
 

@@ -4,28 +4,20 @@
 //! event's text, byte by byte. The file is appended to; an incomplete last line after a crash is moved to a file
 //! beside it, and the oldest lines go once it is large.
 
-
-use std::{io};
-use std::fs::{File};
+use std::fs::File;
+use std::io;
 use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use serde_json::value::{RawValue};
+use serde_json::value::RawValue;
 use sha2::{Digest as _, Sha256};
-use tokio::task::{spawn_blocking};
+use tokio::task::spawn_blocking;
 
-use pinnace_core::journal::{ExternalEvent, unknown_events};
-use pinnace_core::journal::local_log::{LocalEvent, external_events};
-use pinnace_core::size::{size};
-use pinnace_core::swarm::{hex};
-use crate::cluster::{Cluster};
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
-
-
-
-
-
+use pinnace_core::journal::local_log::LocalEvent;
+use pinnace_core::size::size;
+use pinnace_core::swarm::hex;
 
 /// The most bytes of the log that are read.
 const MOST: u64 = 64_000_000;
@@ -315,35 +307,6 @@ fn read_line(line: &[u8]) -> Result<LocalEvent, String> {
         return Err("its checksum does not match".to_owned());
     }
     serde_json::from_str(line.event.get()).map_err(|error| format!("not an event ({error})"))
-}
-
-
-
-impl Cluster {
-    /// Returns the events of the cluster that this machine saw; none if there is no folder for its log.
-    ///
-    /// # Errors
-    /// Fails if the log cannot be read.
-    pub async fn logged_events(&self, swarm: &str) -> Result<Vec<ExternalEvent>, LocalLogError> {
-        match self.local_log(swarm) {
-            Some(log) => Ok(external_events(&log.load().await?.events)),
-            None => Ok(Vec::new()),
-        }
-    }
-
-    /// Logs the events that no other process of this machine has logged yet; does nothing without a folder.
-    ///
-    /// # Errors
-    /// Fails if the log cannot be written.
-    pub async fn log_events(&self, swarm: &str, events: Vec<ExternalEvent>) -> Result<(), LocalLogError> {
-        let Some(log) = self.local_log(swarm).filter(|_| !events.is_empty()) else { return Ok(()) };
-        let now = self.docker.clock().now();
-        let make = move |logged: &[LocalEvent]| {
-            let fresh = unknown_events(events, &external_events(logged));
-            fresh.into_iter().map(|event| LocalEvent::of_cluster(now, event)).collect()
-        };
-        log.extend(make).await
-    }
 }
 
 #[cfg(test)]

@@ -11,6 +11,6 @@ mod object_store;
 mod store;
 mod watched_times;
 
-pub use store::{Liveness, is_given_up};
 pub use local_log::{LoadedLog, LocalLog, LocalLogError};
 pub use store::{ClaimResult, Journal};
+pub use store::{Liveness, is_given_up};

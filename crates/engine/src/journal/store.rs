@@ -6,27 +6,26 @@
 //!
 //! Configs are used because every manager has them, and nothing has to be installed.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
 
-use std::collections::{BTreeMap};
-use std::path::{PathBuf};
-use std::time::{Duration};
-
-use pinnace_core::change::{ChangeEvent};
-use pinnace_core::id::{ChangeId};
-use pinnace_core::journal::{AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN, LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, VERSION, doomed, sightings, slot_name};
-use pinnace_core::plan::{ChangeRecord, PlanKind};
-use pinnace_core::sanitize::{clean};
-use pinnace_core::swarm::{GroupKey};
-use pinnace_core::world::{Observation};
-use super::file_store::{FileStore};
-use super::object_store::{JournalObjectStore};
-use crate::{identity};
-use crate::clock::{Clock};
+use super::file_store::FileStore;
+use super::object_store::JournalObjectStore;
+use crate::clock::Clock;
 use crate::docker::{ConfigObject, Docker, DockerError};
-
-
-
-
+use crate::identity;
+use pinnace_core::change::ChangeEvent;
+use pinnace_core::id::ChangeId;
+use pinnace_core::journal::{
+    AuditedConfig, ChangeSlot, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
+    LABEL_V, LOG, PREFIX, RECORD, SLOT, SlotContent, SlotIdleTimer, StoredConfig, UnreadableRecord, VERSION, doomed,
+    sightings, slot_name,
+};
+use pinnace_core::plan::{ChangeRecord, PlanKind};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::Observation;
 
 /// The largest size of a change's log, in bytes.
 const LOG_LIMIT: usize = 64 * 1024;
@@ -77,9 +76,6 @@ impl Journal {
 
     /// Returns an open change of a group in the swarm's own store, also if this journal is on disk: another
     /// operator, who may create configs, can be carrying it out.
-    ///
-    /// # Errors
-    /// Fails if the store cannot be read.
     pub(crate) async fn open_in_swarm(&self, group: &GroupKey) -> Result<Option<ChangeSlot>, DockerError> {
         let slots = Self::new(self.docker.clone()).slots_of(group).await?;
         Ok(slots.into_iter().find(|slot| !slot.labels.state.is_terminal()))
@@ -135,9 +131,6 @@ impl Journal {
     }
 
     /// Observes a change's record: its content, that it does not exist, or that it cannot be read.
-    ///
-    /// # Errors
-    /// Fails if the store cannot be read.
     pub(crate) async fn observe_record(&self, change: &ChangeId) -> Result<Observation, DockerError> {
         let change = change.to_owned();
         Ok(match self.stored_record(&change).await? {
@@ -147,9 +140,6 @@ impl Journal {
     }
 
     /// Observes the records of many changes, with one call for up to [`RECORDS_AT_ONCE`] of them.
-    ///
-    /// # Errors
-    /// Fails if the store cannot be read.
     pub(crate) async fn observe_records(&self, changes: &[ChangeId]) -> Result<Vec<Observation>, DockerError> {
         let mut seen = Vec::new();
         for changes in changes.chunks(RECORDS_AT_ONCE) {
@@ -311,8 +301,6 @@ fn found(reply: Result<ConfigObject, DockerError>) -> Result<Option<ConfigObject
 // The liveness of the owner of an unfinished change. The wait is only a courtesy: with writes stuck, a live owner looks the
 // same as a dead one, and a takeover is safe in both cases.
 
-
-
 /// The interval between two reads of a slot.
 const LOOK: Duration = Duration::from_secs(1);
 /// The number of failed reads in a row after which the wait fails.
@@ -338,7 +326,7 @@ impl Journal {
     ///
     /// # Errors
     /// Fails if the slot cannot be read for a long time.
-    pub async fn liveness(&self, slot: &ChangeSlot) -> Result<Liveness, DockerError> {
+    pub(crate) async fn liveness(&self, slot: &ChangeSlot) -> Result<Liveness, DockerError> {
         if is_given_up(slot) {
             return Ok(Liveness::Unresponsive);
         }
@@ -367,12 +355,8 @@ impl Journal {
     }
 }
 
-
 impl Journal {
     /// Reads all entries of the journal, also those that cannot be read.
-    ///
-    /// # Errors
-    /// Fails if they cannot be listed.
     pub async fn audited(&self) -> Result<Vec<AuditedConfig>, DockerError> {
         let read =
             |one: ConfigObject| AuditedConfig::read(&one.id, one.index, one.created, &one.name, &one.labels, &one.data);

@@ -26,9 +26,6 @@ const PAUSE: Duration = Duration::from_secs(120);
 impl Cluster {
     /// Records that this process watches the cluster now, and returns the times at which nobody did. To be repeated once a
     /// minute; records nothing in read-only mode or without a folder.
-    ///
-    /// # Errors
-    /// Fails if the folder cannot be written or read.
     pub async fn watch_on(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         if let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) {
@@ -38,9 +35,6 @@ impl Cluster {
     }
 
     /// Records that this process does not watch the cluster any more, if it did.
-    ///
-    /// # Errors
-    /// Fails if the folder cannot be written or read.
     pub(crate) async fn end_watch(&self, swarm: &str) -> Result<(), LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) else { return Ok(()) };
@@ -48,9 +42,6 @@ impl Cluster {
     }
 
     /// Returns the times at which nobody watched the cluster from this machine; none if there is no folder to know them from.
-    ///
-    /// # Errors
-    /// Fails if the folder cannot be read.
     pub async fn unwatched(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let Some(folder) = self.watched_folder(swarm) else { return Ok(Vec::new()) };
         let now = self.docker.clock().now();

@@ -6,27 +6,21 @@ mod joiner;
 mod repeats;
 mod task_directory;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use futures_util::future::{join_all};
+use futures_util::future::join_all;
 use joiner::{LineJoiner, LogLine};
 use repeats::{REPEATED, RepeatFilter};
 use task_directory::{DirectoryUpdate, TaskDirectory};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use pinnace_core::id::{ServiceId};
-use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
-use pinnace_core::time::{Time};
 use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget};
-
-
-
-
-
-
+use pinnace_core::id::ServiceId;
+use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
+use pinnace_core::time::Time;
 
 /// The most streams at a time. One more is for the services that have none: they are read again and again.
 const STREAMS: usize = 15;
@@ -50,7 +44,6 @@ const TAIL: u32 = 50_000;
 /// The logs to read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogRequest {
-    /// The ids of the services.
     pub services: Vec<ServiceId>,
     /// The time of the first line; `None` for the last lines of each task.
     pub since: Option<Time>,
@@ -362,9 +355,6 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 }
 
 // Lines that arrive within a moment: reported together, they cost the console one update.
-
-
-
 
 /// The time in which lines are collected after the first one.
 const MOMENT: Duration = Duration::from_millis(50);

@@ -18,13 +18,12 @@ use self::task_poll_selector::TaskPollSelector;
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
 use crate::journal::{Journal, is_given_up};
+use pinnace_core::problem::Problem;
 use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::journal::local_log;
-use pinnace_core::journal::{ChangeSlot, SlotContent};
+use pinnace_core::journal::{ChangeSlot, SlotContent, local_log};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::{Service, Task, TaskState};
-use pinnace_core::world::{ApiList, ConnectionState, JournalReadError, Observation, World};
+use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
+use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
 
 mod calls;
 mod heartbeat_monitor;
@@ -193,7 +192,7 @@ fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
 /// Returns the observation that the journal's slots cannot be read.
 pub fn unreadable(fault: &DockerError) -> Observation {
     tracing::warn!(%fault, "the journal's slots cannot be read");
-    Observation::UnreadableJournal(JournalReadError { why: fault.why(), hint: fault.hint() })
+    Observation::UnreadableJournal(Problem { why: fault.why(), hint: fault.hint() })
 }
 
 /// Reads the journal's slots, with their texts cleaned for the screen; a process that writes a slot reads it
@@ -219,9 +218,6 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
 }
 
 /// Reads task histories by service. A missing service has none, and does not affect those of the others.
-///
-/// # Errors
-/// Fails if they cannot be read.
 pub(crate) async fn histories_of(
     docker: &Docker,
     ids: &[ServiceId],
@@ -274,9 +270,6 @@ fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -
 
 impl Cluster {
     /// Reads the whole swarm once, with the task histories of services in trouble.
-    ///
-    /// # Errors
-    /// Fails if the cluster cannot be reached or used.
     pub async fn world(&self) -> Result<World, DockerError> {
         let mut world = World::default();
         for seen in snapshot(self, true, |_| false).await? {

@@ -1,33 +1,27 @@
 //! The requests for one image reference, with authentication and redirects.
 
-
-use std::collections::{HashMap};
-use std::sync::{Arc};
-use std::time::{Duration};
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use ::http::{HeaderValue, Method, Request, StatusCode, Uri, header};
-use bytes::{Bytes};
+use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, timeout};
 
-use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::registry::{LookupError, ResolvedImage};
-use pinnace_core::swarm::{hex};
-use super::{RegistryClientInner, auth, image_config, lock, manifest_parser};
-use super::auth::{Challenge};
-use super::connection_policy::{server_of};
+use super::auth::Challenge;
+use super::connection_policy::server_of;
 use super::error::{RegistryHttpError, content_type, refusal, web_page};
 use super::http::{HttpResponse, StreamedResponse};
-use super::image_config::{ParsedImageConfig};
-use super::manifest_parser::{Manifest};
-use super::rate_limit_headers::{allowance};
-use super::redirects::{join};
-use crate::credentials::{RegistryCredential};
-
-
-
-
-
+use super::image_config::ParsedImageConfig;
+use super::manifest_parser::Manifest;
+use super::rate_limit_headers::allowance;
+use super::redirects::join;
+use super::{RegistryClientInner, auth, image_config, lock, manifest_parser};
+use crate::credentials::RegistryCredential;
+use pinnace_core::image::{Digest, ImageRef, Platform};
+use pinnace_core::registry::{LookupError, ResolvedImage};
+use pinnace_core::swarm::hex;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
 /// accept.
@@ -42,7 +36,6 @@ const REFUSED: Duration = Duration::from_secs(30);
 /// The registry's answer so far about a manifest.
 pub(super) enum ManifestAnswer {
     NotAsked,
-    /// It has the manifest.
     Exists,
     /// It sent the manifest.
     Body(Bytes),
@@ -371,9 +364,6 @@ pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<Rep
 
 // Manifests and configurations by their digests: from memory, else from the disk, else from the registry.
 
-
-
-
 impl RegistryClientInner {
     /// Returns the manifest with this digest, read once per process.
     pub(super) async fn manifest(
@@ -434,14 +424,9 @@ impl RegistryClientInner {
     }
 }
 
-
-
 impl RegistryClientInner {
     /// Sends one `GET /v2/` without credentials. Any answer but a server error shows that the registry is up: most ask
     /// for a login here.
-    ///
-    /// # Errors
-    /// The reason why it counts as down.
     pub(super) async fn ping(&self, host: &str) -> Result<(), LookupError> {
         let authority = server_of(host);
         let request = Request::builder()

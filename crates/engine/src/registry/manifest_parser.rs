@@ -31,7 +31,6 @@ pub(super) fn accepted() -> String {
 pub(super) enum Manifest {
     /// An index: several images and their attestations.
     Index(ParsedImageIndex),
-    /// The manifest of one image.
     Image(ParsedImageManifest),
     /// An unreadable kind of manifest, such as a signed manifest of schema 1.
     Other,
@@ -46,7 +45,6 @@ pub(super) struct ParsedImageIndex {
     pub annotations: BTreeMap<String, String>,
 }
 
-/// The manifest of one image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ParsedImageManifest {
     pub media_type: String,

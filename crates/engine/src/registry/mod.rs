@@ -144,9 +144,6 @@ impl RegistryClient {
     ///
     /// For an index, layers and configuration are those of its image for linux/amd64, else of its first image. A
     /// reference without a digest is resolved first.
-    ///
-    /// # Errors
-    /// The reason why the image could not be read.
     pub async fn image_info(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
         let (inner, image) = (self.0.clone(), image.clone());
         let key = format!("{}/{}@{}", image.host, image.path, image.wanted());
@@ -156,9 +153,6 @@ impl RegistryClient {
     }
 
     /// Lists the packages of an image, as its builder attached them.
-    ///
-    /// # Errors
-    /// The reason why the list could not be read.
     pub async fn packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
         let _turn = self.0.turn(&image.host).await;
         let late = || LookupError::Unreachable(format!("no complete answer within {} s", PACKAGES.as_secs()));
@@ -166,9 +160,6 @@ impl RegistryClient {
     }
 
     /// Lists the tags of a repository, over all pages up to a limit. Tag and digest of the reference are ignored.
-    ///
-    /// # Errors
-    /// The reason why the tags could not be read.
     pub async fn tags(&self, image: &ImageRef) -> Result<Tags, LookupError> {
         let (inner, image) = (self.0.clone(), image.clone());
         let key = format!("{}/{}", image.host, image.path);
@@ -195,9 +186,6 @@ impl RegistryClient {
     }
 
     /// Asks a registry, by its host, whether it answers; without credentials.
-    ///
-    /// # Errors
-    /// The reason why it counts as down.
     pub async fn ping(&self, host: &str) -> Result<(), LookupError> {
         self.0.ping(host).await
     }

@@ -126,9 +126,6 @@ impl VersionManifestLoader {
     }
 
     /// Reads the manifest if its source is a file; a URL is not requested.
-    ///
-    /// # Errors
-    /// The same as those of [`VersionManifestLoader::get`].
     pub fn check_file(&self) -> Result<(), String> {
         match &self.0.source {
             VersionSource::File(path) => read_file(path, &self.0.host).map(drop),

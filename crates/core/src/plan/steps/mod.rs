@@ -112,9 +112,7 @@ trait Describe {
 /// What a step acts on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target<'a> {
-    /// A service.
     Service(&'a ServiceId),
-    /// A node.
     Node(&'a NodeId),
     /// Nothing in the swarm.
     Nothing,
@@ -134,9 +132,7 @@ impl<'a> Target<'a> {
 /// The target of a step, as last read.
 #[derive(Clone, Copy, Debug)]
 pub enum EditedObject<'a> {
-    /// A service.
     Service(&'a Service),
-    /// A node.
     Node(&'a Node),
 }
 
@@ -177,7 +173,6 @@ pub struct Values {
 pub struct TaskWords {
     /// For the tasks that the step leads to.
     pub target: &'static str,
-    /// For the others.
     pub other: &'static str,
 }
 
@@ -220,7 +215,6 @@ pub struct SpecChange<'a> {
 /// What a step on a service knows of it, whether or not it changes the image.
 #[derive(Clone, Copy, Debug)]
 pub struct StepService<'a> {
-    /// The service.
     pub id: &'a ServiceId,
     /// The image before the step.
     pub from: &'a SpecImage,
@@ -451,7 +445,7 @@ impl TaskImpact {
     }
 
     /// Returns the words before the number of tasks that restart.
-    pub fn at_most(self) -> &'static str {
+    pub(crate) fn at_most(self) -> &'static str {
         if self.may_keep { "up to " } else { "" }
     }
 }

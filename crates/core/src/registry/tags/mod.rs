@@ -12,8 +12,7 @@ use std::collections::BTreeMap;
 
 use crate::fuzzy::Fuzzy;
 use crate::image::{Digest, ImageRef};
-use crate::image_tag::TagScheme;
-use crate::image_tag::{PgEdgeTag, TagMutability, Version, constancy, leading};
+use crate::image_tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, leading};
 use crate::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
 use crate::time::Time;
 
@@ -68,7 +67,6 @@ pub struct TagCandidate {
 /// The state of a candidate in the services that it is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ImageRunState {
-    /// The image that runs.
     Now,
     /// The image that should run, but fails.
     Failing,
@@ -321,8 +319,10 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::registry::{Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, ResolvedImage};
-    use crate::registry::{POSTGRES, VersionManifest, VersionManifestOrigin};
+    use crate::registry::{
+        Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, POSTGRES, ResolvedImage, VersionManifest,
+        VersionManifestOrigin,
+    };
 
     const PG: &str = "ghcr.io/pgedge/pgedge-postgres";
 

@@ -2,8 +2,7 @@
 
 use std::cmp::{Ordering, Reverse};
 
-use crate::image_tag::TagScheme;
-use crate::image_tag::{family, leading};
+use crate::image_tag::{TagScheme, family, leading};
 
 /// The family and major version of the running tag, which decide the order.
 pub(super) struct RunningTagFamily {

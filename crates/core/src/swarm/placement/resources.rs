@@ -84,7 +84,6 @@ pub enum ResourceKind {
     Cpu,
     /// Memory in bytes.
     Memory,
-    /// A generic resource, by its kind.
     Generic(String),
 }
 
@@ -117,7 +116,6 @@ impl ResourceKind {
 /// A resource that a node has too little of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shortage {
-    /// The resource.
     pub kind: ResourceKind,
     /// The missing amount, in the unit of its kind.
     pub by: u64,
@@ -132,7 +130,6 @@ impl fmt::Display for Shortage {
 /// A port that a service publishes on the nodes of its tasks (mode `host`).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostModePort {
-    /// The number of the port.
     pub number: u64,
     /// The protocol, such as `tcp`.
     pub protocol: String,
@@ -161,7 +158,6 @@ pub struct NodeDescription {
 /// What each task of a service needs of its node, besides constraints and platforms.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TaskNeeds {
-    /// The reserved resources.
     pub reserved: Resources,
     /// The plugins for its volumes and its log.
     pub plugins: Vec<EnginePlugin>,

@@ -111,7 +111,7 @@ pub(super) struct Reading {
 
 impl Reading {
     /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
-    pub async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
+    pub(super) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
         let read = match tokio::join!(docker.get_for_update(id), tasks(docker, id), docker.nodes()) {
             (Err(fault), ..) if fault.is_not_found() => {
@@ -131,7 +131,7 @@ impl Reading {
     }
 
     /// Returns when the engine began the service's last rollout.
-    pub fn rollout_start(&self) -> Option<Time> {
+    pub(super) fn rollout_start(&self) -> Option<Time> {
         self.revision.service.update.as_ref().and_then(|update| update.started)
     }
 
@@ -175,18 +175,23 @@ pub(super) struct ServiceMemory {
 }
 
 impl ServiceMemory {
-    pub fn new(known: Option<BTreeSet<String>>) -> Self {
+    pub(super) fn new(known: Option<BTreeSet<String>>) -> Self {
         Self { posted: known.is_some(), known: known.unwrap_or_default(), ..Self::default() }
     }
 
     /// Returns from when tasks belong to an update that another process posted at about this time: the engine records its start
     /// shortly before or after it creates the first task.
-    pub fn since(&self, posted: Option<Time>) -> Option<Time> {
+    pub(super) fn since(&self, posted: Option<Time>) -> Option<Time> {
         posted.filter(|_| !self.posted).map(|at| Time(at.0 - 2000))
     }
 
     /// Remembers the tasks that are up and the first failure, and returns the reading in the form that is judged.
-    pub fn take_in<'a>(&'a mut self, watch: &mut Watch<'_>, seen: &'a Reading, aim: Aim<'a>) -> UnitObservation<'a> {
+    pub(super) fn take_in<'a>(
+        &'a mut self,
+        watch: &mut Watch<'_>,
+        seen: &'a Reading,
+        aim: Aim<'a>,
+    ) -> UnitObservation<'a> {
         let look = UnitObservation {
             service: &seen.revision.service,
             tasks: &seen.tasks,
@@ -219,7 +224,7 @@ impl ServiceMemory {
     }
 
     /// Acts on the verdict about a reading; returns the result if the watch ends.
-    pub async fn follow(
+    pub(super) async fn follow(
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
@@ -279,7 +284,7 @@ impl ServiceMemory {
     }
 
     /// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
-    pub async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
+    pub(super) async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
         let (Some((_, host)), Ok(image), true) = (&self.first, ImageRef::parse(image), is_about_image(&problem.why))
         else {
             return problem;

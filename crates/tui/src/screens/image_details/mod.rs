@@ -5,6 +5,7 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use pinnace_core::problem::Problem;
 use pinnace_core::contract::Contract;
 use pinnace_core::finding::Severity;
 use pinnace_core::image::{Digest, ImageRef};
@@ -148,7 +149,7 @@ impl ImageState {
     pub(crate) fn open(model: &mut Model, cluster: ClusterId, image: ImageRef, rules: PinOptions) -> Self {
         let contract = rules.contract.map(|name| match model.config.contracts.get(&name) {
             Ok(contract) => ContractLookup::Loaded(Box::new(contract)),
-            Err((why, hint)) => ContractLookup::Missing { name, why, hint },
+            Err(Problem { why, hint }) => ContractLookup::Missing { name, why, hint },
         });
         let one = &mut model.clusters[cluster];
         forget_image(one, &image.text, model.now);

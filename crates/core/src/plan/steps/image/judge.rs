@@ -16,7 +16,7 @@ use crate::time::span;
 const SILENT: Duration = Duration::from_secs(3);
 
 /// Judges the rollout of a unit from one observation.
-pub fn assess(look: &UnitObservation<'_>) -> UnitVerdict {
+pub fn assess_image(look: &UnitObservation<'_>) -> UnitVerdict {
     let service = look.service;
     let state = service.update.as_ref().map(|update| &update.state);
     let rolls = matches!(
@@ -147,9 +147,7 @@ fn paused_by_its_end(look: &UnitObservation<'_>, task: &Task) -> UnitVerdict {
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::Service;
-    use crate::swarm::{Availability, RestartCondition, UpdateStatus};
-    use crate::swarm::{NodeState, ServiceMode};
+    use crate::swarm::{Availability, NodeState, RestartCondition, Service, ServiceMode, UpdateStatus};
     use crate::time::Time;
 
     use std::collections::BTreeSet;
@@ -196,7 +194,7 @@ mod tests {
         fn verdict(&self) -> UnitVerdict {
             let nodes = self.nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
             let known = BTreeSet::from(["known".to_owned()]);
-            assess(&UnitObservation {
+            assess_image(&UnitObservation {
                 service: &self.service,
                 tasks: &self.tasks,
                 nodes: &nodes,

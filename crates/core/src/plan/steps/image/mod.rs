@@ -23,7 +23,6 @@ use crate::swarm::{UPDATE_POLICY, UntouchedHash};
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageStep {
-    /// The service.
     pub service: ServiceId,
     /// The image that the service runs now.
     pub from: SpecImage,
@@ -160,7 +159,7 @@ impl Step {
     }
 
     /// Returns the data of a step about an image, to change it.
-    pub fn image_mut(&mut self) -> Option<&mut ImageStep> {
+    pub(crate) fn image_mut(&mut self) -> Option<&mut ImageStep> {
         if let StepKind::Image(image) = &mut self.kind { Some(image) } else { None }
     }
 

@@ -63,7 +63,6 @@ impl Planner<'_> {
         self.pins_back(&ways);
     }
 
-    /// Plans the rollback of one service.
     pub(in crate::plan) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
         let text = &way.places.image;
         let past = evidence(self.world, self.group, service, text);

@@ -22,7 +22,6 @@ pub struct NodeObservation<'a> {
     pub step: &'a NodeStep,
     /// Forward to the target, or back.
     pub direction: Direction,
-    /// The state of the edited fields.
     pub spot: EditedFieldsState,
     /// The swarm's nodes by id.
     pub nodes: &'a BTreeMap<NodeId, Node>,
@@ -40,7 +39,7 @@ pub struct NodeObservation<'a> {
 const NAMED: usize = 3;
 
 /// Judges a unit that changes a node from one observation.
-pub fn assess(look: &NodeObservation<'_>) -> UnitVerdict {
+pub fn assess_node(look: &NodeObservation<'_>) -> UnitVerdict {
     if look.spot != EditedFieldsState::Target {
         return UnitVerdict::Superseded { what: node_overtaken(look.node) };
     }
@@ -310,7 +309,7 @@ mod tests {
     }
 
     fn judged(after: &str, tasks: &[Given]) -> UnitVerdict {
-        observed(after, tasks, assess)
+        observed(after, tasks, assess_node)
     }
 
     #[test]

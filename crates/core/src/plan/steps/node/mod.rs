@@ -24,7 +24,6 @@ use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, UntouchedHash, WHOLE_NODE};
 /// The data of a step on a node. A node that is drained with others is paused first, by a step of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStep {
-    /// The node.
     pub node: NodeId,
     /// The edit of its availability or role; a removal edits the whole node.
     pub edit: SpecEdit,
@@ -136,7 +135,6 @@ impl Step {
     }
 }
 
-/// An action on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeAction {

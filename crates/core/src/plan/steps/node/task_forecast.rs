@@ -103,7 +103,7 @@ fn is_false(value: &bool) -> bool {
 
 /// Returns the words before the number of tasks that stop: of a service that keeps failing, nobody knows whether a task runs at
 /// that moment.
-pub fn at_most(tasks: &[TaskForecast]) -> &'static str {
+pub(crate) fn at_most(tasks: &[TaskForecast]) -> &'static str {
     if tasks.iter().any(|task| task.was_failing && task.fate != TaskFate::Stays) { "up to " } else { "" }
 }
 

@@ -7,7 +7,7 @@ use crate::change::{EditedFieldsState, ReplicaChange, UnitObservation, UnitVerdi
 use crate::swarm::{Task, TaskState};
 
 /// Judges a unit that sets the number of replicas.
-pub fn assess(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
+pub fn assess_scale(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
     if look.spot != EditedFieldsState::Target {
         return UnitVerdict::Superseded { what: replicas_set(look.service) };
     }
@@ -97,7 +97,7 @@ mod tests {
             waited: Duration::from_secs(10),
             steady: Duration::ZERO,
         };
-        assess(&look, look.scaling.unwrap())
+        assess_scale(&look, look.scaling.unwrap())
     }
 
     fn waits(verdict: &UnitVerdict) -> (&str, bool) {

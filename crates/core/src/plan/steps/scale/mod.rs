@@ -18,7 +18,6 @@ use crate::swarm::{ServiceMode, UntouchedHash};
 /// The data of a step that sets the number of replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScaleStep {
-    /// The service.
     pub service: ServiceId,
     /// The edit of the number.
     pub edit: SpecEdit,

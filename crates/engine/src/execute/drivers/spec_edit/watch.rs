@@ -60,7 +60,7 @@ pub struct Since<T> {
 
 impl<T: PartialEq> Since<T> {
     /// Sets the value; returns whether it is another one.
-    pub fn set(&mut self, value: T, now: Duration) -> bool {
+    pub(crate) fn set(&mut self, value: T, now: Duration) -> bool {
         let is_other = self.value != value;
         if is_other {
             *self = Self { value, since: now };
@@ -150,17 +150,17 @@ impl<'a> Watch<'a> {
     }
 
     /// Returns whether the step had converged at the last reading.
-    pub fn has_arrived(&self) -> bool {
+    pub(crate) fn has_arrived(&self) -> bool {
         self.arrived.is_some()
     }
 
     /// Adds a note to the step.
-    pub fn note(&self, run: &mut ChangeRun, text: String) {
+    pub(crate) fn note(&self, run: &mut ChangeRun, text: String) {
         run.emit(ChangeEventKind::Noted { unit: self.turn.at, text });
     }
 
     /// Reports the observed state of the step, if it has changed. The most important tasks come first.
-    pub fn show(
+    pub(crate) fn show(
         &self,
         run: &mut ChangeRun,
         tasks: impl IntoIterator<Item = TaskLine>,
@@ -177,7 +177,7 @@ impl<'a> Watch<'a> {
 
     /// Returns whether the step has settled: the same tasks ran for the settle time, and the spec, read once more, still has the
     /// wanted values.
-    pub async fn has_settled<R: Revision>(&mut self, run: &mut ChangeRun, id: &R::Id, now: Duration) -> bool {
+    pub(crate) async fn has_settled<R: Revision>(&mut self, run: &mut ChangeRun, id: &R::Id, now: Duration) -> bool {
         let since = match &self.arrived {
             Some(arrived) if arrived.value == self.up.value => arrived.since,
             _ => {
@@ -195,7 +195,7 @@ impl<'a> Watch<'a> {
     }
 
     /// Records a new reason to wait (empty: none), and withdraws the question about the old one.
-    pub fn moves_on(&mut self, run: &mut ChangeRun, waits: String, now: Duration) {
+    pub(crate) fn moves_on(&mut self, run: &mut ChangeRun, waits: String, now: Duration) {
         if self.waits.set(waits, now) && std::mem::take(&mut self.asked) {
             run.emit(ChangeEventKind::Withdrawn);
         }
@@ -203,7 +203,13 @@ impl<'a> Watch<'a> {
 
     /// Records that the step has not converged, also after it had, and asks about one that makes no progress; returns the result if
     /// it is given up. The question is withdrawn when the step moves on; nothing is rolled back because of it.
-    pub fn waits_for(&mut self, run: &mut ChangeRun, waits: String, is_stuck: bool, now: Duration) -> Option<WatchEnd> {
+    pub(crate) fn waits_for(
+        &mut self,
+        run: &mut ChangeRun,
+        waits: String,
+        is_stuck: bool,
+        now: Duration,
+    ) -> Option<WatchEnd> {
         if self.arrived.take().is_some() {
             self.enter(run, UnitStep::Converge);
         }
