@@ -179,8 +179,10 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
 pub(crate) fn due_images<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
     let Ok((group, scope)) = selection.planned() else { return BTreeSet::new() };
     let one = &model.clusters[selection.cluster];
-    let due = |service: &Service| one.drifted.get(&service.id).map(String::as_str);
-    one.world.members(&group).filter(|service| scope.holds(service)).filter_map(due).collect()
+    // The footer asks for each frame, and few services have drifted: only these are looked up.
+    let drifted = one.world.member_ids(&group).iter().filter_map(|id| Some((id, one.drifted.get(id)?.as_str())));
+    let is_meant = |id| one.world.services.get(id).is_some_and(|service| scope.holds(service));
+    drifted.filter(|(id, _)| is_meant(*id)).map(|(_, image)| image).collect()
 }
 
 /// A service that can be scaled, with its number of replicas: in a plan that sets it, the planned one.
