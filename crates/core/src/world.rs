@@ -25,10 +25,10 @@ use service_tasks::ServiceTasks;
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
-use crate::problem::Problem;
 use crate::id::{NodeId, ServiceId};
 use crate::journal::{ChangeEntry, add_events};
 use crate::plan::{EditedObject, Step, Target};
+use crate::problem::Problem;
 use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};

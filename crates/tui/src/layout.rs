@@ -133,7 +133,6 @@ pub enum DetailsPlace {
 }
 
 impl DetailsPlace {
-    /// Returns the place that the details have on a terminal of this size.
     pub(crate) fn at(self, size: TerminalSize) -> Self {
         match self {
             Self::Right if size.width < BESIDE => Self::Below.at(size),
@@ -244,7 +243,6 @@ pub(crate) fn titled(body: Rect, rows: u16) -> SummaryListLayout {
 pub struct CandidatesLayout {
     /// The service in question, and the column headings.
     pub summary: Rect,
-    /// The candidates.
     pub list: Rect,
     /// The selected candidate in full; zero rows on a low terminal.
     pub strip: Rect,
@@ -262,7 +260,6 @@ pub fn earlier(body: Rect) -> CandidatesLayout {
 pub struct PinsLayout {
     /// The edited group and the status of its text.
     pub title: Rect,
-    /// The text of the pins.
     pub text: Rect,
     /// The effective images; a single row if there is no room beside or below the text.
     pub images: Rect,

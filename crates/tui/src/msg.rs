@@ -122,7 +122,6 @@ pub enum Msg {
         cluster: ClusterId,
         /// The plan's id.
         plan: String,
-        /// The change's id.
         change: ChangeId,
     },
     /// The refusal to apply a plan or to take over a change; nothing was posted.
@@ -141,18 +140,12 @@ pub enum Msg {
     /// Sent after the change's last [`Msg::ChangeEvent`].
     ChangeEnded {
         cluster: ClusterId,
-        /// The change's id.
         change: ChangeId,
         /// The outcome, in one line.
         text: String,
     },
     /// An event of a running change.
-    ChangeEvent {
-        cluster: ClusterId,
-        /// The change's id.
-        change: ChangeId,
-        event: ChangeEvent,
-    },
+    ChangeEvent { cluster: ClusterId, change: ChangeId, event: ChangeEvent },
     /// Confirmation that other credentials are used for a registry from now on; only the answers to later
     /// queries show whether the registry accepts them.
     LoggedIn {
@@ -200,7 +193,6 @@ pub enum Effect {
         cluster: ClusterId,
         /// The number of the reading, for the answers.
         log: u64,
-        /// The ids of the services.
         services: Vec<ServiceId>,
         /// The time of the first line; `None` begins with the last lines of each task.
         since: Option<Time>,
@@ -256,12 +248,7 @@ pub enum Effect {
     /// [`Msg::ChangeRefused`].
     Execute { cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy },
     /// Sends an order to a running change.
-    OperatorCommand {
-        cluster: ClusterId,
-        /// The change's id.
-        change: ChangeId,
-        order: OperatorCommand,
-    },
+    OperatorCommand { cluster: ClusterId, change: ChangeId, order: OperatorCommand },
     /// Uses these credentials for a registry from now on, in this process only; answered by [`Msg::LoggedIn`].
     Login {
         /// The cluster that they are for.

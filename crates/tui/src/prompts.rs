@@ -71,7 +71,6 @@ impl FooterInputPurpose {
 /// A question that must be confirmed before an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Confirmation {
-    /// The action to confirm.
     pub what: ActionToConfirm,
     /// The question, shown as the window's title.
     pub title: String,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::problem::Problem;
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::contract::{PlatformImage, violations};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::{Digest, ImageRef};
+use crate::problem::Problem;
 use crate::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, base_verdict};
 use crate::swarm::Service;
 
@@ -54,7 +54,9 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
     for name in names {
         let set = |service: &Service| doc.rules_for(case.group, service).contract.as_deref() == Some(&*name);
         let said: Vec<FindingWithoutSubject> = match case.facts.contract(&name) {
-            Err(Problem { why, hint }) => vec![FindingWithoutSubject::new(Severity::Error, Code::ContractBroken, why, hint)],
+            Err(Problem { why, hint }) => {
+                vec![FindingWithoutSubject::new(Severity::Error, Code::ContractBroken, why, hint)]
+            }
             Ok(contract) => about.map_or_else(
                 || unjudged(case, &name).into_iter().collect(),
                 |about| {

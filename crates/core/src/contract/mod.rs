@@ -36,8 +36,8 @@ pub use read::{ContractError, read};
 
 use std::collections::BTreeMap;
 
-use crate::problem::Problem;
 use super::image::Platform;
+use crate::problem::Problem;
 
 /// The built-in contracts, as name and TOML text.
 const BUILT_IN: [(&str, &str); 2] =

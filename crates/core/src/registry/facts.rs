@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
-use crate::problem::Problem;
 use crate::contract::{Contract, Contracts};
 use crate::image::{Digest, ImageRef, digest_of};
+use crate::problem::Problem;
 use crate::registry::VersionManifest;
 use crate::time::Time;
 

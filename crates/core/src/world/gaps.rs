@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::World;
-use crate::problem::Problem;
 use crate::plan::plural;
+use crate::problem::Problem;
 use crate::swarm::GroupKey;
 
 /// A list of the engine.

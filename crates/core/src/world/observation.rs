@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::{ApiList, CallHealth, ConnectionState, EngineInfo, World};
-use crate::problem::Problem;
 use crate::id::{ChangeId, NodeId, ServiceId};
 use crate::journal::{ChangeSlot, ExternalDeploy, ExternalEvent, UnreadableRecord, UnwatchedTime};
 use crate::plan::ChangeRecord;
+use crate::problem::Problem;
 use crate::swarm::{GroupKey, Node, Service, Task};
 
 /// One observation of the cluster, the input of [`World::apply`].

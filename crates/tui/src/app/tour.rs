@@ -9,9 +9,8 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::app::resolve;
 use crate::app::stack::{OpenScreen, is_narrowed, way_out};
-use crate::app::{Dialog, State};
+use crate::app::{Dialog, State, resolve};
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::changes::LocalChange;

@@ -44,7 +44,6 @@ impl Theme {
         &self.name
     }
 
-    /// Returns the style for a role.
     pub fn style(&self, role: impl Into<StyleRole>) -> Style {
         self.styles.get(role.into() as usize).copied().unwrap_or_default()
     }

@@ -15,7 +15,6 @@ use crate::wrap::width;
 /// An input line, shown in the footer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FooterInput {
-    /// The purpose of the input.
     pub what: FooterInputPurpose,
     pub line: LineInput,
     /// The text before editing, to restore on cancel.

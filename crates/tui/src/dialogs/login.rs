@@ -23,7 +23,6 @@ use crate::wrap::wrapped;
 /// The form for a login to a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoginForm {
-    /// The cluster that the login is for.
     pub cluster: ClusterId,
     /// The registry's host, such as `ghcr.io` or `10.77.0.1:5000`.
     pub host: LineInput,

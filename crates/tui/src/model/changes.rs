@@ -119,7 +119,6 @@ pub enum ChangeStage {
 /// The stop requested of a running change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopRequest {
-    /// No stop.
     No,
     /// A stop after the current unit.
     AfterUnit,

@@ -51,7 +51,6 @@ impl Clusters {
         self.0.get_mut(id.0)
     }
 
-    /// Counts the clusters.
     pub(crate) fn count(&self) -> usize {
         self.0.len()
     }

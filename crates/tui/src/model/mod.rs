@@ -55,7 +55,6 @@ pub struct Model {
     pub opened: Time,
     /// The time of the last key press; none before the first.
     pub last_key: Option<Time>,
-    /// The terminal's size.
     pub size: TerminalSize,
     /// The place of the details of the selected row.
     pub details: DetailsPlace,

@@ -17,7 +17,6 @@ use crate::model::tasks::{is_bad, is_past};
 #[derive(Clone, Debug)]
 pub struct WatchedNode {
     pub cluster: ClusterId,
-    /// The node's id.
     pub node: NodeId,
     /// The host name, kept so that it is known after the node is removed.
     pub name: String,

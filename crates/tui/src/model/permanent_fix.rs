@@ -28,7 +28,6 @@ pub(crate) fn check(model: &Model, selection: &Selection<'_>) -> Result<(), Unav
     if is_there { Ok(()) } else { Err(Unavailable::NoPins) }
 }
 
-/// Builds the fix for the selection.
 pub(crate) fn build(model: &Model, selection: &Selection<'_>) -> Result<PermanentFix, Unavailable> {
     let ClusterState { world, facts, .. } = &model.clusters[selection.cluster];
     let fix = match selection.fix.clone()? {

@@ -16,9 +16,7 @@ use crate::model::unavailable::Unavailable;
 /// Everything under the cursor of a screen, from the cluster down to the task.
 #[derive(Clone, Debug)]
 pub struct Selection<'a> {
-    /// The id of the cluster.
     pub cluster: ClusterId,
-    /// The node, by id.
     pub node: Option<NodeId>,
     pub group: Option<GroupKey>,
     /// The part of the group that a plan made here covers; none if no plan can be made.
@@ -27,7 +25,6 @@ pub struct Selection<'a> {
     /// The task, by id.
     pub task: Option<String>,
     pub image: Option<SelectedImage<'a>>,
-    /// The change, by id.
     pub change: Option<ChangeId>,
     /// The reason why the selection has no more than this.
     pub(crate) missing: Unavailable,
@@ -67,11 +64,8 @@ pub struct SelectedImage<'a> {
 pub enum PinDocRevision<'a> {
     /// No pins.
     None,
-    /// The pins in force.
     InForce,
-    /// The pins as edited.
     Edited(&'a PinDoc),
-    /// The pins after a plan.
     After(&'a Plan),
 }
 
@@ -147,18 +141,11 @@ impl<'a> Selection<'a> {
         self
     }
 
-    /// Returns the group.
-    ///
-    /// # Errors
-    /// Returns the reason why none is selected.
     pub fn group(&self) -> Result<&GroupKey, Unavailable> {
         self.group.as_ref().ok_or_else(|| self.missing.clone())
     }
 
     /// Returns the service, also when it no longer exists.
-    ///
-    /// # Errors
-    /// Returns the reason why none is selected.
     pub fn service(&self) -> Result<&SelectedService, Unavailable> {
         self.service.as_ref().ok_or_else(|| self.missing.clone())
     }
@@ -172,9 +159,6 @@ impl<'a> Selection<'a> {
     }
 
     /// Returns the group and the part of it that a plan made here covers.
-    ///
-    /// # Errors
-    /// Returns the reason why no plan can be made here.
     pub(crate) fn planned(&self) -> Result<(GroupKey, Scope), Unavailable> {
         let group = self.group()?.clone();
         Ok((group, self.scope.clone().ok_or(Unavailable::NotHere)?))

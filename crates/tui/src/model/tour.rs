@@ -54,7 +54,6 @@ impl TourStep {
 /// The operator's progress in the tour.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tour {
-    /// The steps that are done.
     pub done: BTreeSet<TourStep>,
     /// True while the tour is hidden.
     pub away: bool,

@@ -12,7 +12,6 @@ pub enum Unavailable {
     NoNode,
     /// No row under the cursor.
     NoRow,
-    /// No filter set.
     NoFilter,
     /// No problem to show or to jump to.
     NothingWrong,

@@ -59,7 +59,6 @@ pub(crate) trait Screen {
     /// Carries out an action that was resolved to [`Intent::Local`].
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome;
 
-    /// Draws the screen.
     fn draw(&self, frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme);
 
     /// Returns the label of a key, if it differs from the action's own.
@@ -360,7 +359,6 @@ pub(crate) const EVERYWHERE: &[Action] = &[
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSubject {
     pub group: GroupKey,
-    /// The ids of the services.
     pub services: Vec<ServiceId>,
     /// The name of the service, or of the group for all of its services.
     pub name: String,

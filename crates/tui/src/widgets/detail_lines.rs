@@ -23,7 +23,6 @@ pub(crate) struct SummaryLine {
 
 /// The lines of a pane of details under construction.
 pub(crate) struct DetailLines<'a> {
-    /// The theme of its lines.
     pub theme: &'a Theme,
     /// The width of the pane in cells.
     pub room: usize,

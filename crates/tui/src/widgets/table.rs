@@ -112,7 +112,6 @@ impl<'a, R> TableColumns<'a, R> {
         pen.line()
     }
 
-    /// Returns the heading of the column at this cell.
     pub(crate) fn heading_at(&self, cell: usize) -> Option<&'static str> {
         let mut end = 0;
         let column = self.columns.iter().find(|column| {

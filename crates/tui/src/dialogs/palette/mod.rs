@@ -217,7 +217,6 @@ enum MatchedBy {
     Letters,
     /// It is another name of a command.
     Synonym,
-    /// It is the name.
     Name,
 }
 

@@ -33,7 +33,6 @@ use crate::{layout, motion};
 #[derive(Clone, Debug)]
 pub struct CandidatesState {
     pub cluster: ClusterId,
-    /// The service's id.
     pub service: ServiceId,
     /// The service's name, kept so that it is known after the service is removed.
     pub name: String,

@@ -203,7 +203,6 @@ fn describe_marks(all: usize, notes: &[(usize, &str)]) -> MarkCount {
     MarkCount { text: [&[marked][..], &notes].concat().join(", "), brief }
 }
 
-/// Returns whether a node is marked.
 pub(crate) fn share_of_node(fleet: &FleetState, node: &Node) -> MarkedShare {
     if fleet.list.marks.nodes.contains(&node.id) { MarkedShare::All } else { MarkedShare::None }
 }

@@ -32,8 +32,7 @@ use pinnace_core::world::ConnectionState;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use self::cluster_lists::GoneRow;
-use self::cluster_lists::{ClusterList, ListPart, ListRoom, rebuild, rebuild_active, rows_on, totals_from};
+use self::cluster_lists::{ClusterList, GoneRow, ListPart, ListRoom, rebuild, rebuild_active, rows_on, totals_from};
 use self::cluster_pane::run_on_clusters;
 use self::details::are_beside;
 use self::marked_actions::MAIN;
@@ -73,7 +72,6 @@ pub enum FocusedPane {
 /// The state of the fleet screen.
 #[derive(Clone, Debug, Default)]
 pub struct FleetState {
-    /// The focused pane.
     pub pane: FocusedPane,
     /// The selected row, in the list of the active cluster; `None` selects the first row in trouble, or else the first row,
     /// until the first lists had time to arrive.

@@ -1,8 +1,7 @@
 //! What is under the mouse on the fleet screen.
 
 use crate::action::Action;
-use crate::layout::Area as _;
-use crate::layout::at_line;
+use crate::layout::{Area as _, at_line};
 use crate::model::Model;
 use crate::screens::fleet::order::FleetOrder;
 use crate::screens::fleet::row_view::FleetColumns;

@@ -219,7 +219,6 @@ pub struct ServiceRow {
     pub host: Option<String>,
     /// True if the row is indented below the heading of a group.
     pub nested: bool,
-    /// The health state of the service.
     pub state: HealthState,
     /// What its users lose by its trouble.
     pub loss: ServiceLoss,
@@ -261,7 +260,6 @@ impl ServiceRow {
 /// A change of a service, as shown below its row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RecentServiceChange {
-    /// A change of the image.
     Image {
         /// The image before.
         from: String,
@@ -281,7 +279,6 @@ pub enum RecentServiceChange {
     Gone {
         /// The summary of the change, in one line.
         sum: String,
-        /// The time of the change.
         at: Option<Time>,
     },
 }

@@ -20,8 +20,7 @@ use crate::action::{Action, KeyContext};
 use crate::clipboard::{copied, copy};
 use crate::config::Theme;
 use crate::filter::TextFilter;
-use crate::layout::Area as _;
-use crate::layout::at_line;
+use crate::layout::{Area as _, at_line};
 use crate::model::Model;
 use crate::model::changes::ChangeKey;
 use crate::model::clusters::{ClusterId, ClusterState};
@@ -80,7 +79,6 @@ impl HistoryRow<'_> {
 /// The identity of an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum HistoryRowId {
-    /// A change, by its id.
     Change(ChangeId),
     /// An event, which has no id.
     Event(Box<ExternalEvent>),

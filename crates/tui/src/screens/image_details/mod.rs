@@ -5,12 +5,12 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use pinnace_core::problem::Problem;
 use pinnace_core::contract::Contract;
 use pinnace_core::finding::Severity;
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::inspect::{InspectionInput, LabelledLine, LineTone, Section};
 use pinnace_core::pins::PinOptions;
+use pinnace_core::problem::Problem;
 use pinnace_core::registry::{FactQuery, FileEntry, FileKind, ImageFilesState, ImageInfo, LayerReadProgress};
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
@@ -79,7 +79,6 @@ pub enum ImageDetailRow<'a> {
         key: &'a str,
         /// The width of the names in this section, in cells.
         keys: usize,
-        /// The text of the row.
         text: String,
         /// The tone of the text, which decides its style.
         tone: LineTone,

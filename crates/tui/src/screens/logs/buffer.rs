@@ -21,7 +21,6 @@ pub(crate) type LineNumber = u64;
 #[derive(Clone, Debug, Default)]
 pub struct LogBuffer {
     lines: VecDeque<BufferedLine>,
-    /// The number of the first line.
     first: LineNumber,
     bytes: usize,
     filter: TextFilter,
@@ -144,7 +143,6 @@ impl LogBuffer {
         self.select_from(0);
     }
 
-    /// Searches for a text.
     pub(crate) fn set_search(&mut self, text: &str) {
         self.search = TextFilter::literal(text);
         self.matches.clear();
@@ -173,7 +171,6 @@ impl LogBuffer {
         self.shown.as_ref().map_or(self.lines.len(), VecDeque::len)
     }
 
-    /// Returns the number of the nth shown line.
     pub(crate) fn nth_shown(&self, nth: usize) -> Option<LineNumber> {
         match &self.shown {
             Some(shown) => shown.get(nth).copied(),
@@ -189,7 +186,6 @@ impl LogBuffer {
         }
     }
 
-    /// Returns a line.
     pub fn line(&self, number: LineNumber) -> Option<&BufferedLine> {
         self.lines.get(usize::try_from(number.checked_sub(self.first)?).ok()?)
     }
@@ -204,12 +200,10 @@ impl LogBuffer {
         &self.matches
     }
 
-    /// Returns the filter.
     pub fn filter(&self) -> &TextFilter {
         &self.filter
     }
 
-    /// Returns the search.
     pub(crate) fn search(&self) -> &TextFilter {
         &self.search
     }

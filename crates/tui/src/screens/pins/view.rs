@@ -125,7 +125,6 @@ fn images(
     }
 }
 
-/// The heading of the effective images.
 const HEADING: &str = "EFFECTIVE IMAGES";
 
 /// Returns the number of lines below the heading of the effective images in this area.

@@ -50,7 +50,6 @@ pub struct PlanState {
     pub waits: Option<Time>,
     /// The result of the last staleness check.
     pub fresh: Freshness,
-    /// The acknowledgement of the plan's warnings.
     pub warnings: AcknowledgementState,
     /// The number of warnings that were on the screen, from the first one on.
     pub(crate) read_warnings: usize,
@@ -79,7 +78,6 @@ pub struct PlanState {
 pub enum AcknowledgementState {
     /// A pending acknowledgement.
     Missing,
-    /// A given acknowledgement.
     Given,
 }
 

@@ -72,7 +72,6 @@ impl ServiceTab {
 #[derive(Clone, Debug)]
 pub struct ServiceState {
     pub cluster: ClusterId,
-    /// The service's id.
     pub service: ServiceId,
     /// The service's name, kept so that it is known after the service is removed.
     pub name: String,

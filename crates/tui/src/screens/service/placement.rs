@@ -22,7 +22,6 @@ pub(crate) enum PlacementLine {
     Node(usize),
     /// The number of nodes that are left out.
     OtherNodes(usize),
-    /// A blank line.
     Blank,
     /// A part of a note about what is not known.
     Note(String),

@@ -183,7 +183,6 @@ pub(crate) fn add_cluster(page: &mut DetailLines<'_>, model: &Model) {
 /// The height of a change in the pane, in lines.
 const CHANGE: usize = 3;
 
-/// Adds the details of a group.
 pub(crate) fn add_group(page: &mut DetailLines<'_>, model: &Model, fleet: &FleetState, group: &GroupKey, rows: usize) {
     let world = model.world();
     page.title(&clean(&group.name), group.kind.as_str());

@@ -144,7 +144,6 @@ impl<'a> GroupMembers<'a> {
         self.services.iter().filter_map(|member| member.health)
     }
 
-    /// Returns the heading of the group.
     pub(super) fn heading(&self, view: &FleetRowsInput<'_>, key: &GroupKey, open: bool) -> GroupRow {
         // What ran to its end lacks no task.
         let unfinished = || self.healths().filter(|health| health.state != HealthState::Finished);
