@@ -136,7 +136,7 @@ fn planned(size: usize) -> Result<[(&'static str, f64); 2], Box<dyn std::error::
     let checks = median(|| drop(black_box(check::document(&group, &pins::read(&text), &cluster.world, &facts))));
     let planning = median(|| {
         let draft = plan(&goal, &PlanOptions::default(), &cluster.world, &facts, NOW);
-        assert_eq!(draft.plan.units.len(), size);
+        assert_eq!(draft.plan.steps.len(), size);
     });
     Ok([("checks", checks), ("plan", planning)])
 }

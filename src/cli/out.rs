@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
-use pinnace_core::plan::{ForecastLine, Plan, Step, UnitAction, Values, plural};
+use pinnace_core::plan::{ForecastLine, Plan, Step, StepAction, Values, plural};
 use pinnace_core::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
@@ -198,25 +198,25 @@ impl Out {
         let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
         self.findings(&first);
         let mut rows = Vec::new();
-        for (at, unit) in plan.units.iter().enumerate() {
-            let to = if unit.action == UnitAction::None { unit.values(short).from } else { edit(unit) };
-            let why = unit.reasons.join("; ");
+        for (at, step) in plan.steps.iter().enumerate() {
+            let to = if step.action == StepAction::None { step.values(short).from } else { edit(step) };
+            let why = step.reasons.join("; ");
             rows.push(vec![
                 format!("{:>3}", at + 1),
-                plan.action_label(unit).to_owned(),
-                unit.title().to_owned(),
-                unit.hosts.clone(),
-                unit.describe_effect(),
+                plan.action_label(step).to_owned(),
+                step.title().to_owned(),
+                step.hosts.clone(),
+                step.describe_effect(),
                 to,
                 why,
             ]);
         }
         self.table(&rows);
-        for unit in &plan.units {
-            self.table(&unit.forecast_lines().into_iter().map(forecast).collect::<Vec<_>>());
+        for step in &plan.steps {
+            self.table(&step.forecast_lines().into_iter().map(forecast).collect::<Vec<_>>());
         }
-        for (at, unit) in plan.units.iter().enumerate().filter(|(_, unit)| !unit.notes.is_empty()) {
-            self.line(&format!("{:>3}  {}", at + 1, clean(&unit.notes.join(" · "))));
+        for (at, step) in plan.steps.iter().enumerate().filter(|(_, step)| !step.notes.is_empty()) {
+            self.line(&format!("{:>3}  {}", at + 1, clean(&step.notes.join(" · "))));
         }
         self.findings(&others);
     }
@@ -234,9 +234,9 @@ fn forecast(line: ForecastLine) -> Vec<String> {
     vec![format!("     {fate}"), text]
 }
 
-/// Returns what a unit changes, before and after: its image or another value.
-pub fn edit(unit: &Step) -> String {
-    let Values { from, to } = unit.values(short);
+/// Returns what a step changes, before and after: its image or another value.
+pub fn edit(step: &Step) -> String {
+    let Values { from, to } = step.values(short);
     format!("{from} → {to}")
 }
 

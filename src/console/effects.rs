@@ -31,7 +31,7 @@ use pinnace_tui::msg::{Effect, Msg};
 /// The number of lines that are read of a failed task.
 const LAST_LINES: u32 = 10;
 
-/// The time that a unit in work has to finish after the end of the console.
+/// The time that a step in work has to finish after the end of the console.
 const LAST_UNIT: Duration = Duration::from_secs(300);
 
 /// A change that this console applies: the channel for orders and the task.
@@ -126,7 +126,7 @@ impl EffectRunner {
         }
     }
 
-    /// Orders all changes to stop, and blocks until their current units have finished and the drafts are saved. A unit that does
+    /// Orders all changes to stop, and blocks until their current steps have finished and the drafts are saved. A step that does
     /// not finish in time is left to whoever resumes its change: nobody could answer for it here. Set
     /// `is_quit` if the operator ended the console, and not a signal or the loss of the terminal.
     pub fn finish(self, is_quit: bool) {

@@ -48,7 +48,7 @@ pub struct ConsoleSetup {
     pub record: Option<PathBuf>,
 }
 
-/// Opens the console; returns when the operator has left it and no unit is being updated any more.
+/// Opens the console; returns when the operator has left it and no step is being updated any more.
 ///
 /// # Errors
 /// If there is no terminal, or writing to it fails.
@@ -176,7 +176,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     if io::stdin().is_terminal() { ended } else { Ok(()) }
 }
 
-/// Waits for the units that are being updated, and notes what becomes of their changes.
+/// Waits for the steps that are being updated, and notes what becomes of their changes.
 fn finish_changes(
     effects: EffectRunner,
     state: &mut State,

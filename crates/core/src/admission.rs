@@ -6,7 +6,7 @@
 use crate::change::{OperatorCommand, Progress};
 use crate::finding::Severity;
 use crate::id::ChangeId;
-use crate::plan::{ImageStep, Plan, PlanDraft, UnitAction, moved, plural};
+use crate::plan::{ImageStep, Plan, PlanDraft, StepAction, moved, plural};
 use crate::sanitize::clean;
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
 use crate::world::World;
@@ -49,7 +49,7 @@ impl Freshness {
     /// Compares the complete plan that would be applied with the same plan made again. If a registry no longer verifies an image,
     /// the plan would do the same, but it is stale all the same: it does not ask for the consent that it needs now.
     pub fn of(shown: &Plan, again: &PlanDraft, world: &World) -> Self {
-        let is_new = |unit: &&ImageStep| !shown.unchecked().any(|known| known.service == unit.service);
+        let is_new = |step: &&ImageStep| !shown.unchecked().any(|known| known.service == step.service);
         let unverified = || again.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean);
         match moved(shown, &again.plan, world) {
             None => unverified().map_or(Self::UpToDate, Self::Stale),
@@ -77,7 +77,7 @@ pub struct Consent {
     pub warnings: bool,
     /// Set when rollbacks to images that no registry confirms were accepted.
     pub unverified: bool,
-    /// Set when the other units may be applied although errors block some.
+    /// Set when the other steps may be applied although errors block some.
     pub partial: bool,
     /// The name that the operator gave for the cluster.
     pub cluster: Option<String>,
@@ -109,12 +109,12 @@ pub enum Need {
     /// The cluster of this name is protected, and the change has no reason.
     #[error("cluster {0} is protected, and a change needs a reason")]
     Reason(String),
-    /// Errors block some units, and the operator has not agreed to apply the others.
+    /// Errors block some steps, and the operator has not agreed to apply the others.
     #[error("errors block {blocked} {} of {all}", plural(*.blocked, "unit"))]
     Partial {
-        /// The number of blocked units.
+        /// The number of blocked steps.
         blocked: usize,
-        /// The number of units that are blocked or would be applied.
+        /// The number of steps that are blocked or would be applied.
         all: usize,
     },
     /// This many queries of the planner are not answered.
@@ -123,13 +123,13 @@ pub enum Need {
     /// The plan changes nothing.
     #[error("nothing to do")]
     NothingToDo,
-    /// No unit is left that could be applied.
+    /// No step is left that could be applied.
     #[error("errors block every unit")]
     AllBlocked,
     /// An error is about the plan as a whole.
     #[error("an error blocks the plan")]
     PlanBlocked,
-    /// This many units roll back to an image that no registry confirms.
+    /// This many steps roll back to an image that no registry confirms.
     #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "unit"))]
     Unverified(usize),
     /// This many warnings are not acknowledged.
@@ -218,9 +218,9 @@ impl Request<'_> {
             Self::TakeOver { plan, progress, order, .. } => {
                 needs.extend(guard.questions(consent).filter(|_| !order.returns_to_what_ran(plan)));
                 if order == OperatorCommand::RollBack && !consent.warnings {
-                    needs.extend(progress.with_changed_data(plan).first().map(|unit| Need::DataChanged {
-                        service: unit.name.clone(),
-                        older: unit.values(crate::image::image_at).from,
+                    needs.extend(progress.with_changed_data(plan).first().map(|step| Need::DataChanged {
+                        service: step.name.clone(),
+                        older: step.values(crate::image::image_at).from,
                     }));
                 }
             }
@@ -233,7 +233,7 @@ impl Request<'_> {
 pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     let plan = &draft.plan;
     let active = plan.active().count();
-    let blocked = plan.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
+    let blocked = plan.steps.iter().filter(|step| step.action == StepAction::Blocked).count();
     let is_blocked =
         plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty());
     let (unverified, warnings) = (plan.unchecked().count(), plan.warnings());
@@ -282,7 +282,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::journal::UnitState;
+    use crate::journal::StepState;
 
     /// Returns a plan with a unit for each action, all of which change their data.
     fn plan(actions: &[&str]) -> Plan {
@@ -327,7 +327,7 @@ mod tests {
     #[test]
     fn a_takeover_rolls_a_server_back_onto_newer_data_only_with_an_acknowledgement() {
         let (plan, mut progress) = (&plan(&["new"]), Progress::new(1));
-        progress.units[0].state = UnitState::Done;
+        progress.steps[0].state = StepState::Done;
         for (order, warnings, count) in [
             (OperatorCommand::RollBack, false, 1),
             (OperatorCommand::RollBack, true, 0),

@@ -214,14 +214,14 @@ fn is_format(c: char) -> bool {
 /// stays the same, and a terminal that shows it obeys nothing.
 pub fn json(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    let mut units = [0; 2];
+    let mut steps = [0; 2];
     for c in text.chars() {
         // A line feed is white space between the values: within a string it is escaped already.
         if c == '\n' || !(c.is_control() || is_invisible(c) || is_format(c) || is_break(c)) {
             out.push(c);
             continue;
         }
-        for unit in c.encode_utf16(&mut units) {
+        for unit in c.encode_utf16(&mut steps) {
             let _ = write!(out, "\\u{unit:04x}");
         }
     }

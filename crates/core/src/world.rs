@@ -362,15 +362,15 @@ impl World {
         BTreeSet::new()
     }
 
-    /// Returns the units of the newest change with a known record whose services no longer exist; empty for a group without
+    /// Returns the steps of the newest change with a known record whose services no longer exist; empty for a group without
     /// services.
     pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
         let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
         let Some((entry, record)) = newest else { return Vec::new() };
         let names: BTreeSet<&str> = self.members(group).map(|service| service.name.as_str()).collect();
-        let of_services = record.plan.units.iter().filter(|unit| unit.service().is_some());
-        let gone = of_services.filter(|unit| !names.is_empty() && !names.contains(unit.name.as_str()));
-        gone.map(|unit| (entry, unit)).collect()
+        let of_services = record.plan.steps.iter().filter(|step| step.service().is_some());
+        let gone = of_services.filter(|step| !names.is_empty() && !names.contains(step.name.as_str()));
+        gone.map(|step| (entry, step)).collect()
     }
 
     /// Counts the missing services of these groups again.

@@ -53,17 +53,17 @@ impl Cluster {
     pub async fn draft(
         &self,
         goal: &Goal,
-        manner: &PlanOptions,
+        options: &PlanOptions,
         world: &mut World,
         facts: &mut Facts,
     ) -> Result<PlanDraft, DockerError> {
-        let mut draft = plan(goal, manner, world, facts, self.docker.clock().now());
+        let mut draft = plan(goal, options, world, facts, self.docker.clock().now());
         for _ in 0..ROUNDS {
             if draft.wants.is_empty() {
                 break;
             }
             self.learn(&draft.wants, world, facts).await?;
-            draft = plan(goal, manner, world, facts, self.docker.clock().now());
+            draft = plan(goal, options, world, facts, self.docker.clock().now());
         }
         Ok(draft)
     }

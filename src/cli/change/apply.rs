@@ -13,7 +13,7 @@ use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Admitted, Need};
 use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, OnFailure, OperatorCommand, Progress, SentCommand, UnitProgress, UnitStep,
+    ChangeEvent, ChangeEventKind, OnFailure, OperatorCommand, Progress, SentCommand, StepPhase, StepProgress,
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
@@ -165,7 +165,7 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     Failure { message: format!("change {change} {why}"), hint: hint.to_owned(), exit: Exit::Choice }
 }
 
-/// Applies a change and prints its events. A signal lets the current unit finish and detaches the change.
+/// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
 pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs, json: bool) -> Result<Exit, Failure> {
     let (change, plan) = (change_id(&admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
@@ -177,7 +177,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let control = ChangeChannels { orders: inbox, events: send };
     let running = tokio::spawn(execute(session.cluster.clone(), start, options, control));
     let signals = tokio::spawn(stop_on_signal(session.out.clone(), orders));
-    let mut progress = Progress::new(plan.units.len());
+    let mut progress = Progress::new(plan.steps.len());
     let mut tell = EventPrinter::default();
     while let Some(event) = events.recv().await {
         progress.apply(&event);
@@ -193,7 +193,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     })??;
     let exit = exit(&outcome, &progress);
     if json {
-        let units: Vec<_> = progress.letters().iter().map(|unit| unit.label()).collect();
+        let units: Vec<_> = progress.letters().iter().map(|step| step.label()).collect();
         session.out.json(&serde_json::json!({
             "plan": plan, "outcome": label(&outcome), "units": units, "failures": failures(plan, &progress),
             "notes": notes(plan, &progress), "steps": steps(plan, &progress)
@@ -208,7 +208,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     Ok(exit)
 }
 
-/// Orders the change to stop after the current unit on the first signal, and to detach at once on the second.
+/// Orders the change to stop after the current step on the first signal, and to detach at once on the second.
 async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
     use tokio::signal::unix::{SignalKind, signal};
     let (Ok(mut term), Ok(mut hup), Ok(mut int)) =
@@ -234,35 +234,35 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
 
 /// Lists the failures with their hints, for JSON.
 fn failures(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let units = plan.units.iter().zip(&progress.units);
-    let failed = units.filter_map(|(unit, progress)| Some((unit, progress.failure.as_ref()?)));
+    let steps = plan.steps.iter().zip(&progress.steps);
+    let failed = steps.filter_map(|(step, progress)| Some((step, progress.failure.as_ref()?)));
     failed
-        .map(|(unit, Problem { why, hint })| serde_json::json!({ "service": unit.name, "why": why, "hint": hint }))
+        .map(|(step, Problem { why, hint })| serde_json::json!({ "service": step.name, "why": why, "hint": hint }))
         .collect()
 }
 
-/// Lists the notes of all units, for JSON.
+/// Lists the notes of all steps, for JSON.
 fn notes(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let units = plan.units.iter().zip(&progress.units);
-    let notes = units.flat_map(|(unit, progress)| progress.notes.iter().map(move |note| (unit, note)));
-    notes.map(|(unit, note)| serde_json::json!({ "service": unit.name, "note": note })).collect()
+    let steps = plan.steps.iter().zip(&progress.steps);
+    let notes = steps.flat_map(|(step, progress)| progress.notes.iter().map(move |note| (step, note)));
+    notes.map(|(step, note)| serde_json::json!({ "service": step.name, "note": note })).collect()
 }
 
-/// Lists the steps of each unit's last direction with their durations in seconds, for JSON.
+/// Lists the steps of each step's last direction with their durations in seconds, for JSON.
 fn steps(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let units = plan.units.iter().zip(&progress.units);
+    let units = plan.steps.iter().zip(&progress.steps);
     let steps = units.flat_map(|(unit, progress)| progress.steps().into_iter().map(move |step| (unit, step)));
-    let told = |(unit, (phase, at, took)): (&Step, (UnitStep, Time, Option<Duration>))| {
+    let told = |(unit, (phase, at, took)): (&Step, (StepPhase, Time, Option<Duration>))| {
         let seconds = took.map(|took| took.as_secs_f64());
         serde_json::json!({ "service": unit.name, "step": phase.label(), "at": at, "seconds": seconds })
     };
     steps.map(told).collect()
 }
 
-/// Formats a unit's steps for people: ` (check 0.0 s, update 0.1 s, converge 6.2 s)`; empty while a step is running.
-fn took(unit: &UnitProgress) -> String {
-    let steps: Vec<_> = unit.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
-    let text = |(phase, took): &(UnitStep, Duration)| format!("{} {:.1} s", phase.label(), took.as_secs_f64());
+/// Formats a step's steps for people: ` (check 0.0 s, update 0.1 s, converge 6.2 s)`; empty while a step is running.
+fn took(step: &StepProgress) -> String {
+    let steps: Vec<_> = step.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
+    let text = |(phase, took): &(StepPhase, Duration)| format!("{} {:.1} s", phase.label(), took.as_secs_f64());
     match steps.into_iter().collect::<Option<Vec<_>>>() {
         Some(steps) if !steps.is_empty() => format!(" ({})", steps.iter().map(text).collect::<Vec<_>>().join(", ")),
         _ => String::new(),
@@ -279,7 +279,7 @@ fn label(outcome: &RunOutcome) -> &'static str {
 }
 
 fn exit(outcome: &RunOutcome, progress: &Progress) -> Exit {
-    let carries = (0..progress.units.len()).any(|unit| progress.carries(unit));
+    let carries = (0..progress.steps.len()).any(|step| progress.carries(step));
     match outcome {
         RunOutcome::Ended(ChangeState::Done) => Exit::Done,
         RunOutcome::Ended(ChangeState::RolledBackByUser) if !carries => Exit::Done,
@@ -292,13 +292,13 @@ fn exit(outcome: &RunOutcome, progress: &Progress) -> Exit {
 /// Prints the possible next commands.
 fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcome, progress: &Progress) {
     let (out, cluster) = (&session.out, session.option());
-    let failed = progress.units.iter().position(|unit| unit.failure.is_some());
+    let failed = progress.steps.iter().position(|step| step.failure.is_some());
     match outcome {
         RunOutcome::Ended(ChangeState::Done | ChangeState::RolledBackByUser) => {}
         RunOutcome::Ended(_) => {
-            if let Some(unit) = failed.and_then(|at| plan.units.get(at)) {
-                let (group, name) = (&plan.group, &unit.name);
-                out.note(&match unit.target() {
+            if let Some(step) = failed.and_then(|at| plan.steps.get(at)) {
+                let (group, name) = (&plan.group, &step.name);
+                out.note(&match step.target() {
                     Target::Service(_) => {
                         format!("what next: `pinnace status {group}{cluster}`; `docker service ps --no-trunc {name}`")
                     }
@@ -333,11 +333,11 @@ struct EventPrinter {
 
 impl EventPrinter {
     fn event(&mut self, out: &Out, plan: &Plan, event: &ChangeEvent, progress: &Progress) {
-        let name = |unit: usize| plan.units.get(unit).map_or("", |unit| unit.name.as_str());
+        let name = |unit: usize| plan.steps.get(unit).map_or("", |unit| unit.name.as_str());
         let text = match &event.kind {
             ChangeEventKind::Begun { seq, by, .. } => format!("change {seq} of {}, by {by}", plan.group),
             ChangeEventKind::Unit { unit, state } => {
-                let took = progress.units.get(*unit).map(took).unwrap_or_default();
+                let took = progress.steps.get(*unit).map(took).unwrap_or_default();
                 format!("{}: {}{took}", name(*unit), state.label())
             }
             ChangeEventKind::Phase { unit, phase, .. } => format!("{}: {} …", name(*unit), phase.label()),

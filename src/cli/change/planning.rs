@@ -24,7 +24,7 @@ const LARGEST_PLAN: u64 = 64_000_000;
 pub struct PlanWithInput {
     pub goal: Goal,
     /// The options that are part of the plan.
-    pub manner: PlanOptions,
+    pub options: PlanOptions,
     /// The plan, and the queries that are still open.
     pub draft: PlanDraft,
     /// How a saved plan compares with the plan that was made again; any other plan is up to date.
@@ -37,9 +37,9 @@ impl PlanWithInput {
     /// # Errors
     /// If an option names an unknown service, or the cluster stops answering.
     pub async fn up(session: &Session, world: &mut World, goal: Goal, ways: &PlanArgs) -> Result<Self, Failure> {
-        let manner = manner(world, goal.group(), ways)?;
-        let draft = session.cluster.draft(&goal, &manner, world, &mut session.facts()).await?;
-        Ok(Self { goal, manner, draft, freshness: Freshness::UpToDate })
+        let options = options(world, goal.group(), ways)?;
+        let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
+        Ok(Self { goal, options, draft, freshness: Freshness::UpToDate })
     }
 
     /// Reads a plan from a file and plans its goal again.
@@ -52,15 +52,15 @@ impl PlanWithInput {
             usage(format!("cannot read {name}: {error}"), "name a file written by `pinnace plan --out`")
         })?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
-        let SavedPlan { goal, manner, plan, .. } = saved;
+        let SavedPlan { goal, options, plan, .. } = saved;
         if !plan.swarm.is_empty() && plan.swarm != world.engine.swarm {
             let (draft, freshness) =
                 (PlanDraft { plan, wants: [].into() }, Freshness::Stale("it is for another swarm".into()));
-            return Ok(Self { goal, manner, draft, freshness });
+            return Ok(Self { goal, options, draft, freshness });
         }
-        let draft = session.cluster.draft(&goal, &manner, world, &mut session.facts()).await?;
+        let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
         let freshness = moved(&plan, &draft.plan, world).map_or(Freshness::UpToDate, Freshness::Stale);
-        Ok(Self { goal, manner, draft, freshness })
+        Ok(Self { goal, options, draft, freshness })
     }
 
     /// Returns the request to apply the plan.
@@ -98,7 +98,7 @@ impl PlanWithInput {
     }
 
     fn save(self, file: &Path) -> Result<(), Failure> {
-        let text = SavedPlan::new(self.goal, self.manner, self.draft.plan).write();
+        let text = SavedPlan::new(self.goal, self.options, self.draft.plan).write();
         let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "name a writable file");
         replace(file, &text).map_err(unwritten)
     }
@@ -118,7 +118,7 @@ pub fn is_file(argument: &str) -> bool {
 }
 
 /// Converts the options of the command line, and resolves the names of services.
-fn manner(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOptions, Failure> {
+fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOptions, Failure> {
     let sending = match (ways.send_credentials, ways.keep_credentials) {
         (true, _) => CredentialPolicy::Operator,
         (_, true) => CredentialPolicy::Stored,

@@ -62,7 +62,7 @@ pub async fn run(
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
-    let progress = Progress::of_slot(&slot, record.plan.units.len());
+    let progress = Progress::of_slot(&slot, record.plan.steps.len());
     let request = Request::TakeOver { change: &slot.change, plan: &record.plan, progress: &progress, order };
     // The risk to the data comes first: it may change the operator's mind about all the rest.
     let needs = request.needs(session.own_guard(), &consent(how));
@@ -89,7 +89,7 @@ fn order(choice: ResumeChoice) -> Option<OperatorCommand> {
 /// Prints the choices, each described by the resulting images.
 fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
     let (out, slot, cluster) = (&session.out, &entry.slot, session.option());
-    let progress = Progress::of_slot(slot, record.plan.units.len());
+    let progress = Progress::of_slot(slot, record.plan.steps.len());
     let (plan, progress, history) = (&record.plan, &progress, world.history(&record.plan.group));
     let edited = &edited_by_others(Some(plan), progress, world);
     let contradicted = &contradicted(Some(plan), progress, world);
@@ -110,18 +110,18 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
     if let Some(question) = slot.labels.sum.strip_prefix(WAITS) {
         out.line(&format!("it stopped: {question}"));
     }
-    let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |unit| unit.label());
+    let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |step| step.label());
     let rows: Vec<Vec<String>> = record
         .plan
         .active()
-        .map(|(at, unit)| vec![format!("  {}", state(at)), unit.name.clone(), out::edit(unit)])
+        .map(|(at, step)| vec![format!("  {}", state(at)), step.name.clone(), out::edit(step)])
         .collect();
     out.table(&rows);
-    for (at, unit) in plan.active() {
-        if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.units.get(at)) {
-            out.line(&contradiction_note(unit, unit_progress.state));
+    for (at, step) in plan.active() {
+        if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
+            out.line(&contradiction_note(step, unit_progress.state));
         } else if edited.contains(&at) {
-            out.line(&format!("another client changed {} since", unit.name));
+            out.line(&format!("another client changed {} since", step.name));
         }
     }
     for (flag, effect) in choices {

@@ -9,7 +9,7 @@ use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
-use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, UnitState};
+use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, StepState};
 use pinnace_core::plan::{Scope, SpecImage, Step};
 use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
@@ -124,8 +124,8 @@ async fn seen(
 /// Converts an entry of the journal for output.
 pub fn change(entry: &ChangeEntry) -> HistoryChange {
     let labels = &entry.slot.labels;
-    let units = entry.record.iter().flat_map(|record| record.plan.units.iter().enumerate());
-    let units = units.map(|(at, one)| unit(one, entry.unit_state(at)));
+    let units = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
+    let units = units.map(|(at, one)| unit(one, entry.step_state(at)));
     HistoryChange {
         id: entry.slot.change.clone(),
         group: labels.group.clone(),
@@ -141,14 +141,14 @@ pub fn change(entry: &ChangeEntry) -> HistoryChange {
     }
 }
 
-/// Converts a unit of a change for output.
-fn unit(unit: &Step, state: UnitState) -> HistoryUnit {
-    let (value_before, value_after) = unit.plain_values().map(|values| (values.from, values.to)).unzip();
-    let of = unit.service();
+/// Converts a step of a change for output.
+fn unit(step: &Step, state: StepState) -> HistoryUnit {
+    let (value_before, value_after) = step.plain_values().map(|values| (values.from, values.to)).unzip();
+    let of = step.service();
     HistoryUnit {
-        service: unit.name.clone(),
-        member: unit.member.clone(),
-        action: unit.action_str().to_owned(),
+        service: step.name.clone(),
+        member: step.member.clone(),
+        action: step.action_str().to_owned(),
         from: of.map_or_else(|| SpecImage::new(""), |of| of.from.clone()),
         to: of.map_or_else(|| SpecImage::new(""), |of| of.to.clone()),
         value_before,
@@ -198,13 +198,13 @@ fn details(out: &Out, change: &HistoryChange, offset: i32) {
     for order in &change.orders {
         out.line(&clean(&format!("    {}  {} by {}", when(Some(order.at), offset), order.order, order.by)));
     }
-    let rows = change.units.iter().map(|unit| {
+    let rows = change.units.iter().map(|step| {
         vec![
-            format!("    {}", unit.outcome),
-            unit.service.clone(),
-            match (&unit.value_before, &unit.value_after) {
+            format!("    {}", step.outcome),
+            step.service.clone(),
+            match (&step.value_before, &step.value_after) {
                 (Some(before), Some(after)) => format!("{before} → {after}"),
-                _ => format!("{} → {}", out::short(&unit.from.image), out::short(&unit.to.image)),
+                _ => format!("{} → {}", out::short(&step.from.image), out::short(&step.to.image)),
             },
         ]
     });
@@ -244,15 +244,15 @@ async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey
 }
 
 fn concerns(change: &LoggedChange, scope: &Scope) -> bool {
-    let mut units = change.prepared.iter().flat_map(|record| &record.plan.units);
-    *scope == Scope::Group || units.any(|unit| scope.names(&unit.member, &unit.name))
+    let mut steps = change.prepared.iter().flat_map(|record| &record.plan.steps);
+    *scope == Scope::Group || steps.any(|step| scope.names(&step.member, &step.name))
 }
 
 fn local_change(id: &ChangeId, change: &LoggedChange) -> HistoryChange {
     let plan = change.prepared.as_ref().map(|record| &record.plan);
-    let state = |at: usize| change.units.get(&at).copied().unwrap_or(UnitState::Untouched);
-    let units = plan.iter().flat_map(|plan| plan.units.iter().enumerate());
-    let units = units.map(|(at, unit)| self::unit(unit, state(at)));
+    let state = |at: usize| change.units.get(&at).copied().unwrap_or(StepState::Untouched);
+    let units = plan.iter().flat_map(|plan| plan.steps.iter().enumerate());
+    let units = units.map(|(at, step)| self::unit(step, state(at)));
     HistoryChange {
         id: id.to_owned(),
         group: change.group.to_string(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use pinnace_core::change::{ChangeEvent, Progress};
 use pinnace_core::journal::local_log::{self, SlotPresence, fold};
 use pinnace_core::journal::{
-    ChangeSlot, ChangeState, Direction, JournalEntryContent, StoredConfig, UnitState, UpdateIntent, doomed, sightings,
+    ChangeSlot, ChangeState, Direction, JournalEntryContent, StepState, StoredConfig, UpdateIntent, doomed, sightings,
     slot_name,
 };
 use pinnace_core::plan::{ChangeRecord, NodeAction, PlanKind};
@@ -63,7 +63,7 @@ fn a_record() {
     let written = config(RECORD);
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
     assert_eq!((record.plan.group.clone(), record.plan.parent, record.plan.kind), (storefront(), 6, PlanKind::Pin));
-    assert_eq!(record.plan.units[0].edits()[1].before, None);
+    assert_eq!(record.plan.steps[0].edits()[1].before, None);
     let read = serde_json::to_value(&record).unwrap();
     assert!(keeps(&written.data, &read), "what a later version added is kept too: {read:#}");
 }
@@ -87,7 +87,7 @@ fn a_slot() {
     let slot = slot(SLOT);
     assert_eq!((slot.seq, slot.v, slot.is_foreign(), slot.is_unbegun()), (7, 1, false, false));
     assert_eq!(slot_name(&storefront(), 7), written.name);
-    assert_eq!((slot.labels.state, slot.labels.units.clone()), (ChangeState::Running, vec![UnitState::Updating]));
+    assert_eq!((slot.labels.state, slot.labels.units.clone()), (ChangeState::Running, vec![StepState::Updating]));
     assert_eq!(slot.labels.post, Some(UpdateIntent { unit: 0, index: 8812, direction: Direction::Forward }));
     assert_eq!(
         slot.labels.write(slot.v, &slot.group_hash, &slot.change),
@@ -103,7 +103,7 @@ fn a_log() {
     for event in &events {
         progress.apply(event);
     }
-    assert_eq!(progress.letters(), [UnitState::RolledBack]);
+    assert_eq!(progress.letters(), [StepState::RolledBack]);
     assert_eq!(progress.ended.map(|(state, _)| state), Some(ChangeState::RolledBackByUser));
 }
 

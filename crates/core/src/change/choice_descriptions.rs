@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::id::ServiceId;
 use crate::image::image_at;
-use crate::journal::{ChangeState, Direction, GroupHistory, UnitState};
+use crate::journal::{ChangeState, Direction, GroupHistory, StepState};
 use crate::plan::{ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, Values};
 use crate::time::{Time, age};
 
@@ -25,11 +25,11 @@ pub struct CommandContext<'a> {
     pub progress: &'a Progress,
     /// The group's changes, from which the past of each image is described.
     pub history: &'a GroupHistory,
-    /// The units whose services another client changed since: a rollback leaves them as they are.
+    /// The steps whose services another client changed since: a rollback leaves them as they are.
     pub edited: &'a BTreeSet<usize>,
-    /// The units whose services have the other value than the journal says, if nobody carries the change out.
+    /// The steps whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: &'a BTreeSet<usize>,
-    /// The index of a stuck unit that the change would stop waiting for if it continues.
+    /// The index of a stuck step that the change would stop waiting for if it continues.
     pub past: Option<usize>,
     /// Set if the order's run can ask the operator; a verb cannot.
     pub asks: bool,
@@ -37,20 +37,20 @@ pub struct CommandContext<'a> {
     pub offset: i32,
 }
 
-/// Says which value a unit's service or node has, where the journal says otherwise and nobody carries the change out.
-pub fn contradiction_note(unit: &Step, state: UnitState) -> String {
-    let (name, Values { from, to }) = (unit.short_name(), unit.values(image_at));
+/// Says which value a step's service or node has, where the journal says otherwise and nobody carries the change out.
+pub fn contradiction_note(step: &Step, state: StepState) -> String {
+    let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {
-        UnitState::Untouched => format!("{name} has {to} already: another client set it"),
-        UnitState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
+        StepState::Untouched => format!("{name} has {to} already: another client set it"),
+        StepState::RolledBack => format!("{name} has {to}, although the change left it at {from}"),
         // Of several edits of a node, the last can be reversed to the value before the first.
-        UnitState::Done | UnitState::Failed if unit.node().is_some() => {
+        StepState::Done | StepState::Failed if step.node().is_some() => {
             format!("{name} is no longer at {to}: its update was reversed")
         }
-        _ if unit.node().is_some() => {
+        _ if step.node().is_some() => {
             format!("{name} is not at {to}: its update was not carried out, or was reversed")
         }
-        UnitState::Done | UnitState::Failed => format!("{name} has {from} again: its update was reversed"),
+        StepState::Done | StepState::Failed => format!("{name} has {from} again: its update was reversed"),
         _ => format!("{name} has {from}: its update was not carried out, or was reversed"),
     }
 }
@@ -60,33 +60,33 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
         OperatorCommand::Continue => {
-            let (mut units, stop) = to_continue(offered);
+            let (mut steps, stop) = to_continue(offered);
             // Of several edits of a node, the last one stays.
-            units.reverse();
-            let mut units = once(units);
-            units.reverse();
-            let bring = (!units.is_empty()).then(|| listed(Direction::Forward, &units, offered));
+            steps.reverse();
+            let mut steps = once(steps);
+            steps.reverse();
+            let bring = (!steps.is_empty()).then(|| listed(Direction::Forward, &steps, offered));
             let parts: Vec<String> = bring.into_iter().chain(stop).collect();
             let rest =
                 if parts.is_empty() { "end the change: no unit is left".to_owned() } else { parts.join(", then ") };
-            match past.and_then(|at| plan.units.get(at)) {
-                Some(unit) => format!("keep {} as is, and {rest}", unit.short_name()),
+            match past.and_then(|at| plan.steps.get(at)) {
+                Some(step) => format!("keep {} as is, and {rest}", step.short_name()),
                 None => rest,
             }
         }
         OperatorCommand::RollBack => {
             let is_kept = |at: &usize| edited.contains(at) || contradicted.contains(at);
             let carrying = plan.active().filter(|(at, _)| progress.carries(*at) && !is_kept(at));
-            let back = once(carrying.map(|(_, unit)| unit).collect());
+            let back = once(carrying.map(|(_, step)| step).collect());
             let has_new_value = contradicted.iter().any(|at| !progress.carries(*at));
             if back.is_empty() && has_new_value {
                 KEEP.to_owned()
             } else if back.is_empty() && plan.kind == PlanKind::Nodes {
                 "end the change: no node was changed".to_owned()
             } else if back.is_empty() {
-                let is_image = plan.active().all(|(_, unit)| unit.image().is_some());
+                let is_image = plan.active().all(|(_, step)| step.image().is_some());
                 format!("end the change: no unit has the new {}", if is_image { "image" } else { "value" })
-            } else if plan.active().any(|(_, unit)| unit.node_action() == Some(NodeAction::Drain)) {
+            } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
             } else {
                 listed(Direction::Back, &back, offered)
@@ -97,12 +97,12 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     }
 }
 
-/// Returns the units that a change would bring to their targets, and what it does at a service that another client changed.
+/// Returns the steps that a change would bring to their targets, and what it does at a service that another client changed.
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let is_left = |at: usize| {
-        let state = progress.units.get(at).map_or(UnitState::Untouched, |unit| unit.state);
-        matches!(state, UnitState::Untouched | UnitState::Updating | UnitState::RollingBack) && past != Some(at)
+        let state = progress.steps.get(at).map_or(StepState::Untouched, |step| step.state);
+        matches!(state, StepState::Untouched | StepState::Updating | StepState::RollingBack) && past != Some(at)
     };
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
     let mut left: Vec<(usize, &Step)> = plan.active().filter(|(at, _)| is_left(*at)).collect();
@@ -114,7 +114,7 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
             // A rollback passes that service, and comes back to it at its end.
             left.retain(|(at, _)| !stops(*at));
         } else {
-            let names: Vec<String> = left.drain(first..).skip(1).map(|(_, unit)| unit.short_name()).collect();
+            let names: Vec<String> = left.drain(first..).skip(1).map(|(_, step)| step.short_name()).collect();
             later = if names.is_empty() { later } else { format!(", and {} would be left as is", names.join(", ")) };
         }
         stop = Some(if offered.asks {
@@ -123,31 +123,31 @@ fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
             format!("end the change: another client changed {name}{later}")
         });
     }
-    (left.into_iter().map(|(_, unit)| unit).collect(), stop)
+    (left.into_iter().map(|(_, step)| step).collect(), stop)
 }
 
-/// Keeps the first unit of each service or node.
-fn once(mut units: Vec<&Step>) -> Vec<&Step> {
+/// Keeps the first step of each service or node.
+fn once(mut steps: Vec<&Step>) -> Vec<&Step> {
     let mut seen = BTreeSet::new();
-    units.retain(|unit| seen.insert(unit.target()));
-    units
+    steps.retain(|step| seen.insert(step.target()));
+    steps
 }
 
-/// Describes units that move, grouped by image or other value: `bring n2, n3 to 1.6@ab12 (ran at least 9d)`.
-fn listed(direction: Direction, units: &[&Step], offered: CommandContext<'_>) -> String {
+/// Describes steps that move, grouped by image or other value: `bring n2, n3 to 1.6@ab12 (ran at least 9d)`.
+fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) -> String {
     let is_forward = direction == Direction::Forward;
-    if units.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
-        let names = units.iter().map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
+    if steps.iter().any(|unit| unit.inverse() == Inverse::Impossible) {
+        let names = steps.iter().map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
         return if is_forward { format!("remove {names}") } else { format!("end the change: {names} cannot return") };
     }
     let verb = if is_forward { "bring" } else { "return" };
     // A redeploy keeps the image, and its way back restarts the tasks once more.
     let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::keeps_image);
-    let restarts = units.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
+    let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
     let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
     let mut parts: Vec<(String, Vec<String>)> = Vec::new();
-    for unit in units.iter().filter(|unit| !is_restart(unit)) {
+    for unit in steps.iter().filter(|unit| !is_restart(unit)) {
         let target = if let Some(step) = unit.image() {
             let image = step.toward(direction);
             let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
@@ -184,17 +184,17 @@ fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, 
         let Some(PlacedImageStep { at, image: other, .. }) = plan.image_update(service) else { continue };
         if entry.slot.seq < before && other.to.image == image {
             let came = entry.slot.created?;
-            match (entry.unit_state(at), entry.slot.labels.state) {
-                (UnitState::Done, _) => ran = Some(ran.unwrap_or_default() + until?.since(came)),
+            match (entry.step_state(at), entry.slot.labels.state) {
+                (StepState::Done, _) => ran = Some(ran.unwrap_or_default() + until?.since(came)),
                 _ if ran.is_some() => {}
-                (UnitState::Failed, _) | (UnitState::RolledBack, ChangeState::Failed) => {
+                (StepState::Failed, _) | (StepState::RolledBack, ChangeState::Failed) => {
                     return Some(format!("failed {}", &came.clock(offset)[..5]));
                 }
                 _ => return None,
             }
         }
-        // A change that rolled its unit back did not end the run of the earlier image.
-        if entry.slot.seq <= before && !matches!(entry.unit_state(at), UnitState::RolledBack) {
+        // A change that rolled its step back did not end the run of the earlier image.
+        if entry.slot.seq <= before && !matches!(entry.step_state(at), StepState::RolledBack) {
             until = entry.slot.created.or(until);
         }
     }
@@ -285,9 +285,9 @@ mod tests {
         ] {
             let mut progress = Progress::new(2);
             let mut plan = plan.clone();
-            plan.units[0].image_mut().unwrap().fared.failed = units == "dp";
-            for (unit, letter) in progress.units.iter_mut().zip(units.chars()) {
-                unit.state = UnitState::from_letter(letter).unwrap();
+            plan.steps[0].image_mut().unwrap().fared.failed = units == "dp";
+            for (unit, letter) in progress.steps.iter_mut().zip(units.chars()) {
+                unit.state = StepState::from_letter(letter).unwrap();
             }
             let offers = offers_when(&plan, &progress, &GroupHistory::default(), edited, contradicted);
             assert_eq!(offers, wanted, "{units} {edited:?} {contradicted:?}");
@@ -332,7 +332,7 @@ mod tests {
         let offers = |progress: &Progress| offers_when(&plan, progress, &history, &[], &[]);
         assert_eq!(offers(&progress), ["bring a, b to drain", "end the change: no node was changed"]);
         for unit in [0, 1, 2] {
-            progress.units[unit].state = UnitState::Done;
+            progress.steps[unit].state = StepState::Done;
         }
         let back = "return a, b to active; what moved away stays there";
         assert_eq!(offers(&progress), ["bring b to drain", back]);

@@ -38,7 +38,7 @@ pub fn replicas_set(service: &Service) -> String {
     }
 }
 
-/// The beginning of a note about another client's edit; the note is made once per unit.
+/// The beginning of a note about another client's edit; the note is made once per step.
 pub const MEDDLED: &str = "another client edited other parts of it meanwhile";
 
 /// Describes what another client did to the other parts of a service that is at its target. Set

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::journal::{ChangeState, Direction, UnitState};
+use crate::journal::{ChangeState, Direction, StepState};
 use crate::plan::Plan;
 use crate::swarm::TaskState;
 use crate::time::Time;
@@ -20,12 +20,12 @@ pub struct ChangeEvent {
     pub kind: ChangeEventKind,
 }
 
-/// A phase of applying one unit, in order of execution.
+/// A phase of applying one step, in order of execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum UnitStep {
+pub enum StepPhase {
     /// A repeated look-up of the image. It is skipped for an image that ran in the service before, and for
-    /// a unit that is being put back.
+    /// a step that is being put back.
     Verify,
     /// A comparison of the service and its nodes with the plan.
     Check,
@@ -37,7 +37,7 @@ pub enum UnitStep {
     Settle,
 }
 
-impl UnitStep {
+impl StepPhase {
     /// All phases, in order of execution.
     pub const ALL: [Self; 5] = [Self::Verify, Self::Check, Self::Update, Self::Converge, Self::Settle];
 
@@ -57,11 +57,11 @@ impl UnitStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OperatorCommand {
-    /// Continues with the remaining units, also after a failure.
+    /// Continues with the remaining steps, also after a failure.
     Continue,
-    /// Stops after the current unit and asks.
+    /// Stops after the current step and asks.
     Stop,
-    /// Rolls back every unit that has, or may have, the new spec.
+    /// Rolls back every step that has, or may have, the new spec.
     #[serde(rename = "put-back")]
     RollBack,
     /// Ends the change and leaves every service as it is now.
@@ -114,29 +114,29 @@ pub const WAITS: &str = "waits for an answer: ";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Question {
-    /// A failed unit: how to proceed with the other units?
+    /// A failed step: how to proceed with the other steps?
     Failed {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
     },
-    /// A unit whose service another client changed in the meantime.
+    /// A step whose service another client changed in the meantime.
     #[serde(rename = "overtaken")]
     Superseded {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
     },
-    /// Units whose rollback failed.
+    /// Steps whose rollback failed.
     #[serde(rename = "not-back")]
     RollbackFailed,
     /// A change that the operator stopped, or took over without an order.
     Stopped,
-    /// The pause of step mode: one unit is done, others remain.
+    /// The pause of step mode: one step is done, others remain.
     #[serde(rename = "next")]
     StepPause,
-    /// A unit that neither fails nor converges. The unit is still watched; the question is withdrawn when
-    /// the unit progresses.
+    /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
+    /// the step progresses.
     Stuck {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
     },
 }
@@ -144,7 +144,7 @@ pub enum Question {
 impl Question {
     /// Describes the question for other clients, as the slot's summary line with the prefix [`WAITS`].
     pub fn describe(&self, plan: &Plan) -> String {
-        let name = |unit: &usize| plan.units.get(*unit).map_or("a unit", |unit| unit.name.as_str());
+        let name = |unit: &usize| plan.steps.get(*unit).map_or("a unit", |unit| unit.name.as_str());
         let text = match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
             Self::Superseded { unit } => format!("another client changed {}", name(unit)),
@@ -170,7 +170,7 @@ impl Question {
 pub struct TaskLine {
     /// The engine's id of the task.
     pub id: String,
-    /// The name of its service, where the unit does not say it: for a unit that changes a node.
+    /// The name of its service, where the step does not say it: for a step that changes a node.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub service: String,
     /// The number of the replica; `None` for a task of a global service.
@@ -183,7 +183,7 @@ pub struct TaskLine {
     pub error: String,
     /// The time at which the task entered its state.
     pub since: Option<Time>,
-    /// Set when the task runs the image that the unit goes to.
+    /// Set when the task runs the image that the step goes to.
     pub fresh: bool,
 }
 
@@ -204,50 +204,50 @@ pub enum ChangeEventKind {
         seq: u64,
         /// The operator who applies the change.
         by: String,
-        /// The current state of each unit, in the plan's order.
-        units: Vec<UnitState>,
+        /// The current state of each step, in the plan's order.
+        units: Vec<StepState>,
         /// The POST in doubt as `unit:index:direction`, if an unfinished change was taken over with one.
         post: Option<String>,
     },
-    /// A unit changed its state.
+    /// A step changed its state.
     Unit {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
-        state: UnitState,
+        state: StepState,
     },
-    /// A unit entered a phase.
+    /// A step entered a phase.
     Phase {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
         /// The phase that begins.
-        phase: UnitStep,
+        phase: StepPhase,
         /// Forward to the target, or back.
         direction: Direction,
     },
-    /// An observation of the current unit's tasks; it replaces the previous one.
+    /// An observation of the current step's tasks; it replaces the previous one.
     Tasks {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
         /// The service's tasks: those that should run first, then newest first; limited to what the screen
         /// shows.
         tasks: Vec<TaskLine>,
         /// The engine's update state and message as `state: message`; empty if the engine reports none.
         update: String,
-        /// The reason why the unit has not converged yet; empty if it does not wait.
+        /// The reason why the step has not converged yet; empty if it does not wait.
         waits: String,
     },
-    /// A unit failed.
+    /// A step failed.
     Failed {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
         /// The cause, for display.
         why: String,
         /// The remediation, for display.
         hint: String,
     },
-    /// A note about a unit that does not stop it.
+    /// A note about a step that does not stop it.
     Noted {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
         /// The note, one line for display.
         text: String,
@@ -259,10 +259,10 @@ pub enum ChangeEventKind {
     },
     /// A question to the operator.
     Asked {
-        /// The question, with the unit that it is about.
+        /// The question, with the step that it is about.
         question: Question,
     },
-    /// The end of the open question, because the stuck unit progresses again or is no longer watched.
+    /// The end of the open question, because the stuck step progresses again or is no longer watched.
     Withdrawn,
     /// An order of the operator, or of the executor if no operator can be asked.
     Ordered {

@@ -1,15 +1,15 @@
-//! Edits by other clients of services and nodes that no unit of a change is updating: before a unit begins, and after it ended.
+//! Edits by other clients of services and nodes that no step of a change is updating: before a step begins, and after it ended.
 
 use std::collections::BTreeSet;
 
-use super::event::UnitStep;
-use super::progress::{Progress, UnitProgress};
-use crate::journal::{ChangeEntry, Direction, UnitState};
+use super::event::StepPhase;
+use super::progress::{Progress, StepProgress};
+use crate::journal::{ChangeEntry, Direction, StepState};
 use crate::plan::{EditedObject, HeldValues, Plan, PlanKind, Step};
 use crate::time::Time;
 use crate::world::World;
 
-/// Returns the units whose services or nodes another client changed, before they began or after they ended; none without the
+/// Returns the steps whose services or nodes another client changed, before they began or after they ended; none without the
 /// plan.
 pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan.filter(|_| progress.seq > 0) else { return BTreeSet::new() };
@@ -23,15 +23,15 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
     let clock_offset = world.services.values().next().map_or(0, |service| service.clock_offset);
     let is_edited = |at: usize, planned: &Step| {
         let object = world.object(planned.target());
-        object.zip(progress.units.get(at)).is_some_and(|(object, unit)| {
+        object.zip(progress.steps.get(at)).is_some_and(|(object, step)| {
             let compared = compare(plan, progress, at, object);
-            is_edited_by_others((planned, unit), object, compared, clock_offset)
+            is_edited_by_others((planned, step), object, compared, clock_offset)
         })
     };
     plan.active().filter(|(at, planned)| is_edited(*at, planned)).map(|(at, _)| at).collect()
 }
 
-/// Returns the units whose services or nodes have the other value than the journal says, in a change that nobody carries out:
+/// Returns the steps whose services or nodes have the other value than the journal says, in a change that nobody carries out:
 /// an update that was not carried out or was reversed, or one that another client made.
 pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan else { return BTreeSet::new() };
@@ -39,34 +39,34 @@ pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> 
     let claimed = entry.and_then(|entry| entry.slot.created);
     let is_contradicted = |at: usize, planned: &Step| {
         let object = world.object(planned.target());
-        object.zip(progress.units.get(at)).is_some_and(|(object, unit)| {
-            contradicts(unit.state, compare(plan, progress, at, object), object.written(), claimed)
+        object.zip(progress.steps.get(at)).is_some_and(|(object, step)| {
+            contradicts(step.state, compare(plan, progress, at, object), object.written(), claimed)
         })
     };
     plan.active().filter(|(at, planned)| is_contradicted(*at, planned)).map(|(at, _)| at).collect()
 }
 
-/// Returns whether an object has the other value of a unit than its state says. `claimed` is the engine's time of the claim.
-fn contradicts(state: UnitState, held: HeldValues, written: Option<Time>, claimed: Option<Time>) -> bool {
+/// Returns whether an object has the other value of a step than its state says. `claimed` is the engine's time of the claim.
+fn contradicts(state: StepState, held: HeldValues, written: Option<Time>, claimed: Option<Time>) -> bool {
     let is_other = match state {
-        UnitState::Untouched | UnitState::RolledBack => held.after && !held.before,
-        UnitState::Updating | UnitState::Done | UnitState::Failed => held.before && !held.after,
-        UnitState::RollingBack | UnitState::Superseded => false,
+        StepState::Untouched | StepState::RolledBack => held.after && !held.before,
+        StepState::Updating | StepState::Done | StepState::Failed => held.before && !held.after,
+        StepState::RollingBack | StepState::Superseded => false,
     };
-    // The earlier value of a finished unit can be that of an observation from before the change.
-    let is_finished = matches!(state, UnitState::Done | UnitState::Failed);
+    // The earlier value of a finished step can be that of an observation from before the change.
+    let is_finished = matches!(state, StepState::Done | StepState::Failed);
     is_other && (!is_finished || written.zip(claimed).is_some_and(|(written, claimed)| written > claimed))
 }
 
-/// Returns whether the object of a unit has the value that the unit leads to, or that of a later unit which was begun.
-pub fn has_target(plan: &Plan, progress: &Progress, unit: usize, object: EditedObject<'_>) -> bool {
-    compare(plan, progress, unit, object).after
+/// Returns whether the object of a step has the value that the step leads to, or that of a later step which was begun.
+pub fn has_target(plan: &Plan, progress: &Progress, step: usize, object: EditedObject<'_>) -> bool {
+    compare(plan, progress, step, object).after
 }
 
 /// Returns whether an object has an earlier value than that of a step, and whether it has the new one. Several steps can have
 /// one target: a node that is drained with others is paused first.
 fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>) -> HeldValues {
-    let Some(planned) = plan.units.get(at) else { return HeldValues::default() };
+    let Some(planned) = plan.steps.get(at) else { return HeldValues::default() };
     let held = || {
         plan.active()
             .filter(|(_, step)| step.target() == planned.target())
@@ -78,32 +78,32 @@ fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>
     }
 }
 
-/// Returns whether another client changed a unit's object: since the plan was made if the unit has not begun, else since it
+/// Returns whether another client changed a step's object: since the plan was made if the step has not begun, else since it
 /// ended. `object` may be a little older than `unit`.
 fn is_edited_by_others(
-    (planned, unit): (&Step, &UnitProgress),
+    (planned, unit): (&Step, &StepProgress),
     object: EditedObject<'_>,
     HeldValues { before: is_before, after: is_after }: HeldValues,
     clock_offset: i64,
 ) -> bool {
     let (is_expected, is_reverse) = match unit.state {
-        UnitState::Untouched => return !is_before || planned.spec().is_some_and(|spec| spec.rest != object.rest()),
+        StepState::Untouched => return !is_before || planned.spec().is_some_and(|spec| spec.rest != object.rest()),
         // Its rollback gave it the old value, and failed then.
-        UnitState::Failed if unit.direction == Direction::Back => (is_before, is_after),
-        UnitState::Done | UnitState::Failed => (is_after, is_before),
-        UnitState::RolledBack => (is_before, is_after),
-        UnitState::Updating | UnitState::RollingBack => return !is_before && !is_after,
-        UnitState::Superseded => return false,
+        StepState::Failed if unit.direction == Direction::Back => (is_before, is_after),
+        StepState::Done | StepState::Failed => (is_after, is_before),
+        StepState::RolledBack => (is_before, is_after),
+        StepState::Updating | StepState::RollingBack => return !is_before && !is_after,
+        StepState::Superseded => return false,
     };
     if is_expected || object.engine_went_back() {
         return false;
     }
-    // The other value of the unit can be that of an observation from before its update.
+    // The other value of the step can be that of an observation from before its update.
     !is_reverse || is_written_after_update(unit, object.written(), clock_offset)
 }
 
-fn is_written_after_update(unit: &UnitProgress, written: Option<Time>, clock_offset: i64) -> bool {
-    let update = unit.phases.iter().find(|(step, _)| *step == UnitStep::Update).or(unit.phases.first());
+fn is_written_after_update(unit: &StepProgress, written: Option<Time>, clock_offset: i64) -> bool {
+    let update = unit.phases.iter().find(|(step, _)| *step == StepPhase::Update).or(unit.phases.first());
     let engine_at = |at: &Time| Time(at.0.saturating_add(clock_offset));
     update.zip(written).is_some_and(|((_, began), written)| written > engine_at(began))
 }
@@ -133,19 +133,19 @@ mod tests {
     fn a_service_contradicts_the_journal_if_it_has_the_other_value() {
         let (plan, progress) = planned();
         for (state, image, written, wanted) in [
-            (UnitState::Untouched, "r/api:1", 0, false),
-            (UnitState::Untouched, "r/api:2", 2000, true),
-            (UnitState::Updating, "r/api:1", 0, true),
-            (UnitState::Updating, "r/api:2", 2000, false),
-            (UnitState::Done, "r/api:2", 2000, false),
-            (UnitState::Done, "r/api:1", 2000, true),
+            (StepState::Untouched, "r/api:1", 0, false),
+            (StepState::Untouched, "r/api:2", 2000, true),
+            (StepState::Updating, "r/api:1", 0, true),
+            (StepState::Updating, "r/api:2", 2000, false),
+            (StepState::Done, "r/api:2", 2000, false),
+            (StepState::Done, "r/api:1", 2000, true),
             // An observation from before the change, and another image: that is an edit by another client.
-            (UnitState::Done, "r/api:1", 900, false),
-            (UnitState::Done, "r/api:3", 2000, false),
-            (UnitState::Failed, "r/api:1", 2000, true),
-            (UnitState::RolledBack, "r/api:1", 2000, false),
-            (UnitState::RolledBack, "r/api:2", 2000, true),
-            (UnitState::RollingBack, "r/api:1", 2000, false),
+            (StepState::Done, "r/api:1", 900, false),
+            (StepState::Done, "r/api:3", 2000, false),
+            (StepState::Failed, "r/api:1", 2000, true),
+            (StepState::RolledBack, "r/api:1", 2000, false),
+            (StepState::RolledBack, "r/api:2", 2000, true),
+            (StepState::RollingBack, "r/api:1", 2000, false),
         ] {
             let compared = compare(&plan, &progress, 0, EditedObject::Service(&sample::service("api", image)));
             let is_contradicted = contradicts(state, compared, Some(Time(written)), Some(Time(1000)));
@@ -156,36 +156,36 @@ mod tests {
     #[test]
     fn only_what_the_change_did_not_write_is_an_edit_by_others() {
         let (plan, progress) = planned();
-        let mut unit = progress.units[0].clone();
-        let is_edited = |unit: &UnitProgress, service: &Service| {
+        let mut unit = progress.steps[0].clone();
+        let is_edited = |unit: &StepProgress, service: &Service| {
             let object = EditedObject::Service(service);
-            is_edited_by_others((&plan.units[0], unit), object, compare(&plan, &progress, 0, object), 0)
+            is_edited_by_others((&plan.steps[0], unit), object, compare(&plan, &progress, 0, object), 0)
         };
-        unit.phases = vec![(UnitStep::Check, Time(900)), (UnitStep::Update, Time(1000))];
+        unit.phases = vec![(StepPhase::Check, Time(900)), (StepPhase::Update, Time(1000))];
         for (state, image, written, wanted) in [
-            (UnitState::Untouched, "r/api:1", 0, false),
-            (UnitState::Untouched, "r/api:2", 0, true),
-            (UnitState::Updating, "r/api:1", 2000, false),
-            (UnitState::Updating, "r/api:2", 2000, false),
-            (UnitState::Updating, "r/api:3", 2000, true),
-            (UnitState::Failed, "r/api:2", 1001, false),
-            (UnitState::Failed, "r/api:3", 2000, true),
+            (StepState::Untouched, "r/api:1", 0, false),
+            (StepState::Untouched, "r/api:2", 0, true),
+            (StepState::Updating, "r/api:1", 2000, false),
+            (StepState::Updating, "r/api:2", 2000, false),
+            (StepState::Updating, "r/api:3", 2000, true),
+            (StepState::Failed, "r/api:2", 1001, false),
+            (StepState::Failed, "r/api:3", 2000, true),
             // An observation from before the update, and an edit after it.
-            (UnitState::Failed, "r/api:1", 0, false),
-            (UnitState::Failed, "r/api:1", 2000, true),
-            (UnitState::RolledBack, "r/api:1", 1001, false),
-            (UnitState::RolledBack, "r/api:2", 500, false),
-            (UnitState::RolledBack, "r/api:2", 2000, true),
+            (StepState::Failed, "r/api:1", 0, false),
+            (StepState::Failed, "r/api:1", 2000, true),
+            (StepState::RolledBack, "r/api:1", 1001, false),
+            (StepState::RolledBack, "r/api:2", 500, false),
+            (StepState::RolledBack, "r/api:2", 2000, true),
         ] {
             unit.state = state;
             let service = Service { updated: Some(Time(written)), ..sample::service("api", image) };
             assert_eq!(is_edited(&unit, &service), wanted, "{state:?} {image} {written}");
         }
-        (unit.state, unit.direction) = (UnitState::Failed, Direction::Back);
+        (unit.state, unit.direction) = (StepState::Failed, Direction::Back);
         let service = |image: &str| Service { updated: Some(Time(2000)), ..sample::service("api", image) };
         assert!(!is_edited(&unit, &service("r/api:1")), "the rollback failed, but gave it the old image");
         assert!(is_edited(&unit, &service("r/api:2")));
-        unit.state = UnitState::Untouched;
+        unit.state = StepState::Untouched;
         let scaled = Service { rest: crate::swarm::UntouchedHash("other".into()), ..sample::service("api", "r/api:1") };
         assert!(is_edited(&unit, &scaled));
     }
@@ -210,8 +210,8 @@ mod tests {
             ("UU", Availability::Active, [(true, false), (true, false)]),
         ] {
             let mut progress = Progress::new(2);
-            for (unit, letter) in progress.units.iter_mut().zip(letters.chars()) {
-                unit.state = UnitState::from_letter(letter).unwrap();
+            for (unit, letter) in progress.steps.iter_mut().zip(letters.chars()) {
+                unit.state = StepState::from_letter(letter).unwrap();
             }
             let node = Node { availability, ..sample::node("a") };
             let compared = [0, 1].map(|at| compare(&plan, &progress, at, EditedObject::Node(&node)));

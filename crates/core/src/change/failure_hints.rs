@@ -7,7 +7,7 @@ use crate::swarm::is_about_image;
 
 const NO_ADDRESS: &str = "one of its networks likely has no free address: `pinnace why SERVICE` names them";
 
-/// Returns the remediation for a unit that neither fails nor converges, by the reason it waits for.
+/// Returns the remediation for a step that neither fails nor converges, by the reason it waits for.
 pub fn stuck(waits: &str) -> &'static str {
     const KNOWN: [(&str, &str); 14] = [
         (

@@ -14,12 +14,12 @@ mod verdict;
 
 pub use choice_descriptions::{CommandContext, contradiction_note, offer};
 pub use conflict_descriptions::{MEDDLED, meddled, node_overtaken, overtaken, replicas_set};
-pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCommand, TaskLine, UnitStep, WAITS};
+pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCommand, StepPhase, TaskLine, WAITS};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::{after, stuck};
-pub use next::{ExecutionPolicy, ExecutionStep, OnFailure, next};
-pub use progress::{Progress, UnitProgress};
+pub use next::{Decision, ExecutionPolicy, OnFailure, next};
+pub use progress::{Progress, StepProgress};
 pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};
-pub use service_observation::{EditedFieldsState, ReplicaChange, UnitObservation};
-pub use verdict::UnitVerdict;
+pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};
+pub use verdict::Verdict;
 pub(crate) use verdict::waiting;

@@ -4,22 +4,22 @@ use serde::{Deserialize, Serialize};
 
 use super::event::{OperatorCommand, Question};
 use super::progress::Progress;
-use crate::journal::{ChangeState, UnitState};
+use crate::journal::{ChangeState, StepState};
 use crate::plan::Plan;
 
-/// The policy for a failed unit.
+/// The policy for a failed step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
-    /// Rolls back every touched unit; the default for a stack.
+    /// Rolls back every touched step; the default for a stack.
     #[serde(rename = "all")]
     RollBackAll,
-    /// Rolls back the failed unit, then asks; the default for a database.
+    /// Rolls back the failed step, then asks; the default for a database.
     #[serde(rename = "unit")]
     RollBackUnit,
-    /// Leaves every unit as it is, and asks.
+    /// Leaves every step as it is, and asks.
     Stop,
-    /// Continues with the remaining units, then asks about the failed ones.
+    /// Continues with the remaining steps, then asks about the failed ones.
     #[serde(rename = "go-on")]
     Continue,
 }
@@ -27,138 +27,138 @@ pub enum OnFailure {
 /// The settings with which a change is applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExecutionPolicy {
-    /// The policy for a failed unit.
+    /// The policy for a failed step.
     pub on_failure: OnFailure,
-    /// Set to pause after each unit.
+    /// Set to pause after each step.
     pub step: bool,
     /// Set when an operator can be asked. Otherwise the change ends, or detaches after a pause, instead of
     /// asking.
     pub asks: bool,
 }
 
-/// The next step of a change; units are given by their index in the plan.
+/// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ExecutionStep {
-    /// Brings a unit to its target.
+pub enum Decision {
+    /// Brings a step to its target.
     Forward(usize),
-    /// Rolls a unit back.
+    /// Rolls a step back.
     RollBack(usize),
     /// Asks the operator and waits for an order.
     Ask(Question),
     /// Writes the outcome and ends.
     End(ChangeState),
-    /// Ends an automatic rollback as partial: these units keep what they have, unlike the others.
+    /// Ends an automatic rollback as partial: these steps keep what they have, unlike the others.
     EndKeeping(Vec<usize>),
     /// Releases the change unfinished.
     Detach,
 }
 
 /// Decides the next step.
-pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> ExecutionStep {
-    let units: Vec<usize> = plan.active().map(|(at, _)| at).collect();
-    let state = |at: usize| progress.units.get(at).map_or(UnitState::Untouched, |unit| unit.state);
+pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision {
+    let steps: Vec<usize> = plan.active().map(|(at, _)| at).collect();
+    let state = |at: usize| progress.steps.get(at).map_or(StepState::Untouched, |unit| unit.state);
     match progress.order {
-        Some(OperatorCommand::Detach) => return ExecutionStep::Detach,
-        Some(OperatorCommand::KeepAsIs) => return ExecutionStep::End(outcome(&units, progress)),
+        Some(OperatorCommand::Detach) => return Decision::Detach,
+        Some(OperatorCommand::KeepAsIs) => return Decision::End(outcome(&steps, progress)),
         _ => {}
     }
     if progress.going_back {
-        return going_back(plan, &units, progress, mode);
+        return going_back(plan, &steps, progress, mode);
     }
     if !plan.is_rollback()
-        && let Some(step) = failed(plan, &units, progress, mode)
+        && let Some(step) = failed(plan, &steps, progress, mode)
     {
         return step;
     }
-    let left: Vec<usize> = units
+    let left: Vec<usize> = steps
         .iter()
         .copied()
-        .filter(|at| matches!(state(*at), UnitState::Untouched | UnitState::Updating | UnitState::RollingBack))
+        .filter(|at| matches!(state(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack))
         .collect();
     if let Some(at) = left.first() {
         if progress.order == Some(OperatorCommand::Stop) {
-            return question(Question::Stopped, &units, progress, mode);
+            return question(Question::Stopped, &steps, progress, mode);
         }
         if mode.step && progress.stepped {
-            return question(Question::StepPause, &units, progress, mode);
+            return question(Question::StepPause, &steps, progress, mode);
         }
-        return ExecutionStep::Forward(*at);
+        return Decision::Forward(*at);
     }
-    // A rollback is not put back itself. Its unit is `PutBack` if it could not begin, or if the engine
+    // A rollback is not put back itself. Its step is `PutBack` if it could not begin, or if the engine
     // reverted it: that is a failure.
     let failed = |at: usize| match state(at) {
-        UnitState::Failed | UnitState::Superseded => true,
-        UnitState::RolledBack => plan.is_rollback(),
+        StepState::Failed | StepState::Superseded => true,
+        StepState::RolledBack => plan.is_rollback(),
         _ => false,
     };
-    let open = units.iter().copied().find(|at| failed(*at) && !progress.passed.contains(at));
+    let open = steps.iter().copied().find(|at| failed(*at) && !progress.passed.contains(at));
     match open {
-        Some(unit) if state(unit) == UnitState::Superseded => {
-            question(Question::Superseded { unit }, &units, progress, mode)
+        Some(unit) if state(unit) == StepState::Superseded => {
+            question(Question::Superseded { unit }, &steps, progress, mode)
         }
-        Some(unit) => question(Question::Failed { unit }, &units, progress, mode),
-        None => ExecutionStep::End(outcome(&units, progress)),
+        Some(unit) => question(Question::Failed { unit }, &steps, progress, mode),
+        None => Decision::End(outcome(&steps, progress)),
     }
 }
 
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
 /// continue. A failure is open until the operator continues past it.
-fn failed(plan: &Plan, units: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<ExecutionStep> {
-    let state = |at: usize| progress.units.get(at).map_or(UnitState::Untouched, |unit| unit.state);
+fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
+    let state = |at: usize| progress.steps.get(at).map_or(StepState::Untouched, |unit| unit.state);
     let open = |at: &usize| !progress.passed.contains(at);
-    let overtaken = units.iter().copied().filter(open).find(|at| state(*at) == UnitState::Superseded);
+    let overtaken = steps.iter().copied().filter(open).find(|at| state(*at) == StepState::Superseded);
     if let Some(unit) = overtaken {
-        return Some(question(Question::Superseded { unit }, units, progress, mode));
+        return Some(question(Question::Superseded { unit }, steps, progress, mode));
     }
-    let touched = |at: &usize| matches!(state(*at), UnitState::Failed | UnitState::RollingBack | UnitState::RolledBack);
-    let unit = units.iter().copied().filter(open).find(touched)?;
+    let touched = |at: &usize| matches!(state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
+    let unit = steps.iter().copied().filter(open).find(touched)?;
     let tried = progress.not_back.contains(&unit);
     match mode.on_failure {
         OnFailure::Continue => None,
-        OnFailure::Stop => Some(question(Question::Failed { unit }, units, progress, mode)),
-        OnFailure::RollBackUnit if state(unit) == UnitState::RolledBack || tried => {
-            Some(question(Question::Failed { unit }, units, progress, mode))
+        OnFailure::Stop => Some(question(Question::Failed { unit }, steps, progress, mode)),
+        OnFailure::RollBackUnit if state(unit) == StepState::RolledBack || tried => {
+            Some(question(Question::Failed { unit }, steps, progress, mode))
         }
-        OnFailure::RollBackUnit => Some(ExecutionStep::RollBack(unit)),
-        OnFailure::RollBackAll => Some(going_back(plan, units, progress, mode)),
+        OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
+        OnFailure::RollBackAll => Some(going_back(plan, steps, progress, mode)),
     }
 }
 
-/// Rolls the touched units back, last one first. Units whose rollback failed are skipped; a question
+/// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question
 /// reports them at the end.
-fn going_back(plan: &Plan, units: &[usize], progress: &Progress, mode: ExecutionPolicy) -> ExecutionStep {
+fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
     let is_back = |at: usize| !progress.ordered_back && progress.is_restarted(plan, at);
-    let carrying = units.iter().rev().copied().filter(|at| progress.carries(*at) && !is_back(*at));
+    let carrying = steps.iter().rev().copied().filter(|at| progress.carries(*at) && !is_back(*at));
     let is_kept = |at: &usize| !progress.ordered_back && progress.keeps_new_image(plan, *at);
     let (kept, carrying): (Vec<usize>, Vec<usize>) = carrying.partition(is_kept);
     if let Some(at) = carrying.iter().find(|at| !progress.not_back.contains(at)) {
-        return ExecutionStep::RollBack(*at);
+        return Decision::RollBack(*at);
     }
     if !carrying.is_empty() {
-        return question(Question::RollbackFailed, units, progress, mode);
+        return question(Question::RollbackFailed, steps, progress, mode);
     }
     if !kept.is_empty() {
-        return ExecutionStep::EndKeeping(kept);
+        return Decision::EndKeeping(kept);
     }
     let ordered = if progress.ordered_back { ChangeState::RolledBackByUser } else { ChangeState::Failed };
-    ExecutionStep::End(ordered)
+    Decision::End(ordered)
 }
 
 /// Asks the operator; if there is nobody to ask, ends or detaches the change instead.
-fn question(question: Question, units: &[usize], progress: &Progress, mode: ExecutionPolicy) -> ExecutionStep {
+fn question(question: Question, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
     match (mode.asks, &question) {
-        (true, _) => ExecutionStep::Ask(question),
-        (false, Question::Stopped | Question::StepPause) => ExecutionStep::Detach,
-        (false, _) => ExecutionStep::End(outcome(units, progress)),
+        (true, _) => Decision::Ask(question),
+        (false, Question::Stopped | Question::StepPause) => Decision::Detach,
+        (false, _) => Decision::End(outcome(steps, progress)),
     }
 }
 
-/// Returns the outcome for the units' current states.
-fn outcome(units: &[usize], progress: &Progress) -> ChangeState {
-    let state = |at: &usize| progress.units.get(*at).map_or(UnitState::Untouched, |unit| unit.state);
-    if units.iter().all(|at| state(at) == UnitState::Done) {
+/// Returns the outcome for the steps' current states.
+fn outcome(steps: &[usize], progress: &Progress) -> ChangeState {
+    let state = |at: &usize| progress.steps.get(*at).map_or(StepState::Untouched, |step| step.state);
+    if steps.iter().all(|at| state(at) == StepState::Done) {
         ChangeState::Done
-    } else if units.iter().any(|at| progress.carries(*at)) {
+    } else if steps.iter().any(|at| progress.carries(*at)) {
         ChangeState::Partial
     } else if progress.ordered_back {
         ChangeState::RolledBackByUser
@@ -189,7 +189,7 @@ mod tests {
         let mut progress = Progress::new(letters.len());
         let mut kinds: Vec<ChangeEventKind> = Vec::new();
         for (unit, letter) in letters.chars().enumerate() {
-            kinds.push(ChangeEventKind::Unit { unit, state: UnitState::from_letter(letter).unwrap() });
+            kinds.push(ChangeEventKind::Unit { unit, state: StepState::from_letter(letter).unwrap() });
         }
         kinds.extend(asked.map(|question| ChangeEventKind::Asked { question }));
         kinds.extend(orders.iter().map(|order| ChangeEventKind::Ordered { order: *order }));
@@ -201,7 +201,7 @@ mod tests {
 
     #[test]
     fn the_next_step() {
-        use {ChangeState as C, ExecutionStep as S, OnFailure, OperatorCommand as O, Question as Q};
+        use {ChangeState as C, Decision as S, OnFailure, OperatorCommand as O, Question as Q};
         let none: &[OperatorCommand] = &[];
         for (letters, on_failure, orders, wanted) in [
             ("---", OnFailure::RollBackAll, none, S::Forward(0)),
@@ -240,10 +240,10 @@ mod tests {
 
     #[test]
     fn only_an_order_returns_a_service_to_an_image_that_was_failing() {
-        use {ChangeState as C, ExecutionStep as S, OperatorCommand as O};
+        use {ChangeState as C, Decision as S, OperatorCommand as O};
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("pin");
-        plan.units[0].image_mut().unwrap().fared.failed = true;
+        plan.steps[0].image_mut().unwrap().fared.failed = true;
         for (letters, orders, wanted) in [
             ("ddf", &[][..], S::RollBack(2)),
             ("ddU", &[], S::RollBack(1)),
@@ -259,11 +259,11 @@ mod tests {
 
     #[test]
     fn services_that_were_only_restarted_are_not_restarted_again() {
-        use {ChangeState as C, ExecutionStep as S, OperatorCommand as O};
+        use {ChangeState as C, Decision as S, OperatorCommand as O};
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("redeploy");
         let image = format!("r/a:1@sha256:{}", "0".repeat(64));
-        for unit in &mut plan.units {
+        for unit in &mut plan.steps {
             let unit = unit.image_mut().unwrap();
             (unit.from.image, unit.to.image) = (image.clone(), image.clone());
         }
@@ -272,7 +272,7 @@ mod tests {
         {
             assert_eq!(next(&plan, &progress(letters, orders, None), mode), wanted, "{letters} {orders:?}");
         }
-        plan.units[1].image_mut().unwrap().from.image = "r/a:1".into();
+        plan.steps[1].image_mut().unwrap().from.image = "r/a:1".into();
         assert_eq!(
             next(&plan, &progress("ddU", &[], None), mode),
             S::RollBack(1),
@@ -288,38 +288,32 @@ mod tests {
         for kind in [
             ChangeEventKind::Asked { question: stuck },
             ChangeEventKind::Withdrawn,
-            ChangeEventKind::Unit { unit: 0, state: UnitState::Done },
+            ChangeEventKind::Unit { unit: 0, state: StepState::Done },
         ] {
             stopped.apply(&ChangeEvent { index: 9, at: Time(0), kind });
         }
-        assert_eq!(next(&plan("pin"), &stopped, mode), ExecutionStep::Ask(Question::Stopped));
+        assert_eq!(next(&plan("pin"), &stopped, mode), Decision::Ask(Question::Stopped));
     }
 
     #[test]
     fn a_rollback_is_never_itself_put_back() {
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
-        assert_eq!(next(&plan("back"), &progress("f--", &[], None), mode), ExecutionStep::Forward(1));
-        assert_eq!(
-            next(&plan("back"), &progress("fdd", &[], None), mode),
-            ExecutionStep::Ask(Question::Failed { unit: 0 })
-        );
-        assert_eq!(
-            next(&plan("back"), &progress("dUd", &[], None), mode),
-            ExecutionStep::Ask(Question::Failed { unit: 1 })
-        );
+        assert_eq!(next(&plan("back"), &progress("f--", &[], None), mode), Decision::Forward(1));
+        assert_eq!(next(&plan("back"), &progress("fdd", &[], None), mode), Decision::Ask(Question::Failed { unit: 0 }));
+        assert_eq!(next(&plan("back"), &progress("dUd", &[], None), mode), Decision::Ask(Question::Failed { unit: 1 }));
         assert_eq!(
             next(&plan("back"), &progress("fdd", &[], None), ExecutionPolicy { asks: false, ..mode }),
-            ExecutionStep::End(ChangeState::Partial)
+            Decision::End(ChangeState::Partial)
         );
     }
 
     #[test]
     fn nobody_to_ask_ends_it() {
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackUnit, step: false, asks: false };
-        assert_eq!(next(&plan("pin"), &progress("U--", &[], None), mode), ExecutionStep::End(ChangeState::Failed));
-        assert_eq!(next(&plan("pin"), &progress("dU-", &[], None), mode), ExecutionStep::End(ChangeState::Partial));
+        assert_eq!(next(&plan("pin"), &progress("U--", &[], None), mode), Decision::End(ChangeState::Failed));
+        assert_eq!(next(&plan("pin"), &progress("dU-", &[], None), mode), Decision::End(ChangeState::Partial));
         let step = ExecutionPolicy { step: true, ..mode };
-        assert_eq!(next(&plan("pin"), &progress("d--", &[], None), step), ExecutionStep::Detach);
+        assert_eq!(next(&plan("pin"), &progress("d--", &[], None), step), Decision::Detach);
     }
 
     #[test]
@@ -329,20 +323,20 @@ mod tests {
         stuck.apply(&ChangeEvent {
             index: 9,
             at: Time(0),
-            kind: ChangeEventKind::Unit { unit: 2, state: UnitState::Failed },
+            kind: ChangeEventKind::Unit { unit: 2, state: StepState::Failed },
         });
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
-        assert_eq!(next(&plan("pin"), &stuck, mode), ExecutionStep::RollBack(1));
+        assert_eq!(next(&plan("pin"), &stuck, mode), Decision::RollBack(1));
         stuck.apply(&ChangeEvent {
             index: 10,
             at: Time(0),
-            kind: ChangeEventKind::Unit { unit: 1, state: UnitState::RolledBack },
+            kind: ChangeEventKind::Unit { unit: 1, state: StepState::RolledBack },
         });
         stuck.apply(&ChangeEvent {
             index: 11,
             at: Time(0),
-            kind: ChangeEventKind::Unit { unit: 0, state: UnitState::RolledBack },
+            kind: ChangeEventKind::Unit { unit: 0, state: StepState::RolledBack },
         });
-        assert_eq!(next(&plan("pin"), &stuck, mode), ExecutionStep::Ask(Question::RollbackFailed));
+        assert_eq!(next(&plan("pin"), &stuck, mode), Decision::Ask(Question::RollbackFailed));
     }
 }

@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, TaskLine, UnitStep};
-use crate::journal::{ChangeSlot, ChangeState, Direction, UnitState};
+use super::event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine};
+use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
 use crate::plan::{Inverse, Plan, Step};
 use crate::problem::Problem;
 use crate::time::Time;
 
-/// The state, phases and last observation of one unit.
+/// The state, phases and last observation of one step.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UnitProgress {
-    /// The unit's state, as stored in the slot.
-    pub state: UnitState,
+pub struct StepProgress {
+    /// The step's state, as stored in the slot.
+    pub state: StepState,
     /// The phases it entered, each with its start time; those of the newest direction only.
-    pub phases: Vec<(UnitStep, Time)>,
+    pub phases: Vec<(StepPhase, Time)>,
     /// The direction of the newest phase.
     pub direction: Direction,
     /// The time at which the newest direction ended; `None` while it is in progress.
@@ -24,7 +24,7 @@ pub struct UnitProgress {
     pub tasks: Vec<TaskLine>,
     /// The engine's update state and message as last observed.
     pub update: String,
-    /// The reason why the unit has not converged, as last observed; empty if it does not wait.
+    /// The reason why the step has not converged, as last observed; empty if it does not wait.
     pub waits: String,
     /// The cause of the failure and its remediation.
     pub failure: Option<Problem>,
@@ -32,13 +32,13 @@ pub struct UnitProgress {
     pub notes: Vec<String>,
 }
 
-impl UnitProgress {
+impl StepProgress {
     /// Returns the phases of the newest direction, each with its start and duration; `None` for the one in
     /// progress.
-    pub fn steps(&self) -> Vec<(UnitStep, Time, Option<Duration>)> {
+    pub fn steps(&self) -> Vec<(StepPhase, Time, Option<Duration>)> {
         let after = |at: usize| self.phases.get(at + 1).map(|(_, at)| *at).or(self.ended);
         let step =
-            |(at, (phase, from)): (usize, &(UnitStep, Time))| (*phase, *from, after(at).map(|to| to.since(*from)));
+            |(at, (phase, from)): (usize, &(StepPhase, Time))| (*phase, *from, after(at).map(|to| to.since(*from)));
         self.phases.iter().enumerate().map(step).collect()
     }
 }
@@ -47,8 +47,8 @@ impl UnitProgress {
 /// executor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Progress {
-    /// One entry per unit, in the plan's order.
-    pub units: Vec<UnitProgress>,
+    /// One entry per step, in the plan's order.
+    pub steps: Vec<StepProgress>,
     /// The change's number within its group; 0 before the claim.
     pub seq: u64,
     /// The operator who applies the change.
@@ -63,25 +63,25 @@ pub struct Progress {
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
     pub ended: Option<(ChangeState, String)>,
-    /// Set when the operator ordered the rollback of all units.
+    /// Set when the operator ordered the rollback of all steps.
     pub ordered_back: bool,
-    /// Set once all touched units are to be rolled back.
+    /// Set once all touched steps are to be rolled back.
     pub going_back: bool,
-    /// Units whose failure, or whose lack of progress, the operator decided to pass over.
+    /// Steps whose failure, or whose lack of progress, the operator decided to pass over.
     pub passed: BTreeSet<usize>,
-    /// Units whose rollback failed.
+    /// Steps whose rollback failed.
     pub not_back: BTreeSet<usize>,
     /// The order that is not carried out yet.
     pub order: Option<OperatorCommand>,
-    /// Set when a unit was completed since the last question; for step mode.
+    /// Set when a step was completed since the last question; for step mode.
     pub stepped: bool,
 }
 
 impl Progress {
-    /// Returns the progress of a change with this many units that has not begun.
+    /// Returns the progress of a change with this many steps that has not begun.
     pub fn new(units: usize) -> Self {
-        let unit = UnitProgress {
-            state: UnitState::Untouched,
+        let unit = StepProgress {
+            state: StepState::Untouched,
             phases: Vec::new(),
             direction: Direction::Forward,
             ended: None,
@@ -92,7 +92,7 @@ impl Progress {
             notes: Vec::new(),
         };
         Self {
-            units: vec![unit; units],
+            steps: vec![unit; units],
             seq: 0,
             by: String::new(),
             begun: None,
@@ -109,15 +109,15 @@ impl Progress {
         }
     }
 
-    /// Returns the progress that a slot records, for a plan with this many units.
-    pub fn of_slot(slot: &ChangeSlot, units: usize) -> Self {
-        let mut progress = Self::new(units);
+    /// Returns the progress that a slot records, for a plan with this many steps.
+    pub fn of_slot(slot: &ChangeSlot, steps: usize) -> Self {
+        let mut progress = Self::new(steps);
         progress.seq = slot.seq;
         progress.by.clone_from(&slot.labels.by);
-        for (unit, state) in progress.units.iter_mut().zip(&slot.labels.units) {
-            unit.state = *state;
-            if matches!(state, UnitState::RollingBack | UnitState::RolledBack) {
-                unit.direction = Direction::Back;
+        for (step, state) in progress.steps.iter_mut().zip(&slot.labels.units) {
+            step.state = *state;
+            if matches!(state, StepState::RollingBack | StepState::RolledBack) {
+                step.direction = Direction::Back;
             }
         }
         if slot.labels.state.is_terminal() {
@@ -126,46 +126,46 @@ impl Progress {
         progress
     }
 
-    /// Returns the state of each unit, in the plan's order.
-    pub fn letters(&self) -> Vec<UnitState> {
-        self.units.iter().map(|unit| unit.state).collect()
+    /// Returns the state of each step, in the plan's order.
+    pub fn letters(&self) -> Vec<StepState> {
+        self.steps.iter().map(|step| step.state).collect()
     }
 
-    /// Returns whether a unit has, or may have, the new spec.
-    pub fn carries(&self, unit: usize) -> bool {
-        let state = self.units.get(unit).map(|unit| unit.state);
-        matches!(state, Some(UnitState::Updating | UnitState::Done | UnitState::Failed | UnitState::RollingBack))
+    /// Returns whether a step has, or may have, the new spec.
+    pub fn carries(&self, step: usize) -> bool {
+        let state = self.steps.get(step).map(|step| step.state);
+        matches!(state, Some(StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack))
     }
 
-    fn is_done(&self, unit: usize) -> bool {
-        self.units.get(unit).is_some_and(|unit| unit.state == UnitState::Done)
+    fn is_done(&self, step: usize) -> bool {
+        self.steps.get(step).is_some_and(|step| step.state == StepState::Done)
     }
 
-    /// Returns whether a unit is done and only restarted tasks: there is nothing to return to.
+    /// Returns whether a step is done and only restarted tasks: there is nothing to return to.
     pub(super) fn is_restarted(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.units.get(unit).is_some_and(|step| step.inverse() == Inverse::Needless)
+        self.is_done(unit) && plan.steps.get(unit).is_some_and(|step| step.inverse() == Inverse::Needless)
     }
 
-    /// Returns whether a unit is done, and only an order returns it to the image before.
+    /// Returns whether a step is done, and only an order returns it to the image before.
     pub(super) fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.units.get(unit).is_some_and(|step| matches!(step.inverse(), Inverse::OnOrder(_)))
+        self.is_done(unit) && plan.steps.get(unit).is_some_and(|step| matches!(step.inverse(), Inverse::OnOrder(_)))
     }
 
-    /// Returns the units whose newer server has run on data that the image before may not read.
+    /// Returns the steps whose newer server has run on data that the image before may not read.
     pub fn with_changed_data<'a>(&self, plan: &'a Plan) -> Vec<&'a Step> {
         let done = plan.image_updates().filter(|placed| placed.image.changes_data && self.is_done(placed.at));
         done.map(|placed| placed.step).collect()
     }
 
-    /// Returns whether a unit that has the new spec can return to one that was not failing.
+    /// Returns whether a step that has the new spec can return to one that was not failing.
     pub fn has_way_back(&self, plan: &Plan) -> bool {
         // A failed rollback has restored the old spec.
-        let is_back = |unit: &UnitProgress| unit.state == UnitState::Failed && unit.direction == Direction::Back;
-        let mut units = self.units.iter().enumerate();
+        let is_back = |step: &StepProgress| step.state == StepState::Failed && step.direction == Direction::Back;
+        let mut steps = self.steps.iter().enumerate();
         let has_none = |at: usize| {
-            self.is_done(at) && plan.units.get(at).and_then(Step::image).is_some_and(|image| image.why_kept().is_some())
+            self.is_done(at) && plan.steps.get(at).and_then(Step::image).is_some_and(|image| image.why_kept().is_some())
         };
-        units.any(|(at, unit)| self.carries(at) && !is_back(unit) && !has_none(at))
+        steps.any(|(at, step)| self.carries(at) && !is_back(step) && !has_none(at))
     }
 
     /// Applies one event.
@@ -175,7 +175,7 @@ impl Progress {
                 self.seq = *seq;
                 self.by.clone_from(by);
                 self.begun = Some(event.at);
-                for (unit, state) in self.units.iter_mut().zip(units) {
+                for (unit, state) in self.steps.iter_mut().zip(units) {
                     unit.state = *state;
                 }
             }
@@ -185,7 +185,7 @@ impl Progress {
                     self.passed.remove(unit);
                 }
                 self.asking = Some(question.clone());
-                // An order to stop after the current unit stays in force when that unit is stuck.
+                // An order to stop after the current step stays in force when that step is stuck.
                 let stops = self.order == Some(OperatorCommand::Stop) && matches!(question, Question::Stuck { .. });
                 self.order = stops.then_some(OperatorCommand::Stop);
                 self.stepped = false;
@@ -208,43 +208,43 @@ impl Progress {
     }
 
     fn apply_unit(&mut self, at: usize, event: &ChangeEvent) {
-        let Some(unit) = self.units.get_mut(at) else { return };
+        let Some(step) = self.steps.get_mut(at) else { return };
         match &event.kind {
             ChangeEventKind::Unit { state, .. } => {
-                let was = unit.state;
-                unit.state = *state;
-                if matches!(state, UnitState::Done | UnitState::RolledBack | UnitState::Failed | UnitState::Superseded)
+                let was = step.state;
+                step.state = *state;
+                if matches!(state, StepState::Done | StepState::RolledBack | StepState::Failed | StepState::Superseded)
                 {
-                    unit.ended = Some(event.at);
-                    self.stepped |= *state == UnitState::Done;
+                    step.ended = Some(event.at);
+                    self.stepped |= *state == StepState::Done;
                 }
-                if *state == UnitState::Failed && was == UnitState::RollingBack {
+                if *state == StepState::Failed && was == StepState::RollingBack {
                     self.not_back.insert(at);
                 }
             }
             ChangeEventKind::Phase { phase, direction, .. } => {
-                let turned = *direction != unit.direction;
-                unit.phases.retain(|(known, _)| !turned && known < phase);
-                unit.ended = None;
-                unit.direction = *direction;
-                unit.phases.push((*phase, event.at));
+                let turned = *direction != step.direction;
+                step.phases.retain(|(known, _)| !turned && known < phase);
+                step.ended = None;
+                step.direction = *direction;
+                step.phases.push((*phase, event.at));
             }
             ChangeEventKind::Tasks { tasks, update, waits, .. } => {
-                unit.tasks.clone_from(tasks);
-                unit.update.clone_from(update);
-                unit.waits.clone_from(waits);
+                step.tasks.clone_from(tasks);
+                step.update.clone_from(update);
+                step.waits.clone_from(waits);
             }
             ChangeEventKind::Failed { why, hint, .. } => {
                 // The first failure stays visible when the rollback fails as well.
-                let why = match unit.failure.take() {
-                    Some(Problem { why: first, .. }) if unit.direction == Direction::Back => {
+                let why = match step.failure.take() {
+                    Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
                         format!("{first}; during the rollback: {why}")
                     }
                     _ => why.clone(),
                 };
-                unit.failure = Some(Problem::new(why, hint));
+                step.failure = Some(Problem::new(why, hint));
             }
-            ChangeEventKind::Noted { text, .. } if !unit.notes.contains(text) => unit.notes.push(text.clone()),
+            ChangeEventKind::Noted { text, .. } if !step.notes.contains(text) => step.notes.push(text.clone()),
             _ => {}
         }
     }
@@ -252,7 +252,7 @@ impl Progress {
     fn ordered(&mut self, order: OperatorCommand) {
         self.order = Some(order);
         if order == OperatorCommand::Stop && matches!(self.asking, Some(Question::Stuck { .. })) {
-            // The change stops after the current unit; the question about that unit stays open.
+            // The change stops after the current step; the question about that step stays open.
             return;
         }
         let asked = self.asking.take();
@@ -265,10 +265,10 @@ impl Progress {
                     self.passed.insert(unit);
                 }
                 let stuck = matches!(asked, Some(Question::Stuck { .. }));
-                let failed = self.units.iter().enumerate().filter(|(_, unit)| match unit.state {
-                    UnitState::Failed | UnitState::RolledBack | UnitState::Superseded => true,
-                    // The previous owner left this rollback unfinished; now the unit goes forward.
-                    UnitState::RollingBack => !stuck,
+                let failed = self.steps.iter().enumerate().filter(|(_, unit)| match unit.state {
+                    StepState::Failed | StepState::RolledBack | StepState::Superseded => true,
+                    // The previous owner left this rollback unfinished; now the step goes forward.
+                    StepState::RollingBack => !stuck,
                     _ => false,
                 });
                 self.passed.extend(failed.map(|(at, _)| at));

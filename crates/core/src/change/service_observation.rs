@@ -1,9 +1,9 @@
-//! The observed state of a unit's service while the unit is being applied.
+//! The observed state of a step's service while the step is being applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::verdict::{UnitVerdict, waiting};
+use super::verdict::{Verdict, waiting};
 use crate::check::rollout_end::monitor_time;
 use crate::id::NodeId;
 use crate::journal::Direction;
@@ -13,18 +13,18 @@ use crate::swarm::{
 };
 use crate::time::{Time, span};
 
-/// The state of a spec's edited fields, relative to the unit's direction.
+/// The state of a spec's edited fields, relative to the step's direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EditedFieldsState {
-    /// The values that the unit goes to.
+    /// The values that the step goes to.
     Target,
-    /// The values that the unit comes from.
+    /// The values that the step comes from.
     Origin,
     /// Other values, set by another client.
     Diverged,
 }
 
-/// Another number of replicas, in the unit's direction.
+/// Another number of replicas, in the step's direction.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicaChange<'a> {
     /// The number before.
@@ -42,9 +42,9 @@ impl ReplicaChange<'_> {
     }
 }
 
-/// One observation of a unit's service, with the context to judge it.
+/// One observation of a step's service, with the context to judge it.
 #[derive(Clone, Copy, Debug)]
-pub struct UnitObservation<'a> {
+pub struct ServiceObservation<'a> {
     /// The service as last read.
     pub service: &'a Service,
     /// The service's whole task history.
@@ -54,22 +54,22 @@ pub struct UnitObservation<'a> {
     pub spot: EditedFieldsState,
     /// Forward to the target, or back.
     pub direction: Direction,
-    /// The image reference that the unit goes to; for another number of replicas, the present one.
+    /// The image reference that the step goes to; for another number of replicas, the present one.
     pub target: &'a str,
-    /// The number of replicas that the unit sets; `None` for a unit that is about an image.
+    /// The number of replicas that the step sets; `None` for a step that is about an image.
     pub scaling: Option<ReplicaChange<'a>>,
     /// The ids of the tasks from before the update: their failures do not count.
     pub known: &'a BTreeSet<String>,
     /// The start, by the engine's clock, of an update that another process posted: failures of older tasks
     /// do not count. `None` if this process posted the update.
     pub since: Option<Time>,
-    /// The time since this observation of the unit began.
+    /// The time since this observation of the step began.
     pub waited: Duration,
     /// The time for which the set of running tasks has not changed.
     pub steady: Duration,
 }
 
-impl UnitObservation<'_> {
+impl ServiceObservation<'_> {
     /// Returns the ids of the tasks that count: one per slot, of the target, running on a node that
     /// responds. If the service's tasks may end, completed new tasks count as well.
     pub fn up(&self) -> Vec<&str> {
@@ -208,7 +208,7 @@ impl UnitObservation<'_> {
     }
 
     /// Explains what the missing tasks wait for.
-    pub(crate) fn missing(&self, up: u64, wanted: u64) -> UnitVerdict {
+    pub(crate) fn missing(&self, up: u64, wanted: u64) -> Verdict {
         let head = format!("{up} of {wanted} tasks run as planned");
         let awaited =
             |task: &&Task| self.is_fresh(task) && !task.state.is_over() && task.desired <= TaskState::Complete;
@@ -268,7 +268,7 @@ const TOGETHER: Duration = Duration::from_secs(10);
 /// The exit codes of containers that were stopped (SIGTERM) or killed (SIGKILL).
 const STOPPED: [i64; 2] = [143, 137];
 
-impl UnitObservation<'_> {
+impl ServiceObservation<'_> {
     /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
         let host = self.host(task);
@@ -297,7 +297,7 @@ impl UnitObservation<'_> {
 
 // Tasks that are meant to end. The engine counts such an end within the monitor time as a failure of the update.
 
-impl UnitObservation<'_> {
+impl ServiceObservation<'_> {
     /// Returns whether the service's tasks may end: true for jobs, and for a restart condition other than `any`.
     fn ends(&self) -> bool {
         self.service.mode.is_job() || self.service.restart != RestartCondition::Any

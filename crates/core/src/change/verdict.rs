@@ -1,8 +1,8 @@
 //! The judgement on a step that is being watched.
 
-/// The judgement on a unit's rollout.
+/// The judgement on a step's rollout.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum UnitVerdict {
+pub enum Verdict {
     /// A rollout that has not converged yet.
     Pending {
         /// The reason, for display.
@@ -36,6 +36,6 @@ pub enum UnitVerdict {
 }
 
 /// Returns the verdict on a rollout that has not converged yet.
-pub(crate) fn waiting(waits: &str, stuck: bool) -> UnitVerdict {
-    UnitVerdict::Pending { waits: waits.to_owned(), stuck }
+pub(crate) fn waiting(waits: &str, stuck: bool) -> Verdict {
+    Verdict::Pending { waits: waits.to_owned(), stuck }
 }

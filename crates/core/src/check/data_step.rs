@@ -8,7 +8,7 @@ use crate::finding::{Code, Severity};
 use crate::history::{last_healthy, ran_here, run_time};
 use crate::image::{ImageRef, same};
 use crate::image_tag::Version;
-use crate::journal::UnitState;
+use crate::journal::StepState;
 use crate::plan::PlacedImageStep;
 use crate::product::{DataStep, Product, Upgrade};
 use crate::registry::{Fact, FactQuery, FactSource, ImageInfo};
@@ -101,7 +101,7 @@ impl<'a> Comparison<'a> {
             |placed: &PlacedImageStep<'_>| placed.step.effect.restarts > 0 && same(image, &placed.image.to.image);
         let was_done = world.history(group).newest_first().any(|entry| {
             let placed = entry.record.as_ref().and_then(|record| record.plan.image_step(&service.id)).filter(is_of);
-            placed.is_some_and(|placed| entry.unit_state(placed.at) == UnitState::Done)
+            placed.is_some_and(|placed| entry.step_state(placed.at) == StepState::Done)
         });
         (same(image, service.image()) && world.state(&service.id) == HealthState::Ok)
             || was_done

@@ -99,7 +99,7 @@ impl<'a> ImageCheckInput<'a> {
 /// The result of a check for one service: a finding without its subject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FindingWithoutSubject {
-    /// The severity of the resulting finding; an error blocks the service's unit.
+    /// The severity of the resulting finding; an error blocks the service's step.
     pub severity: Severity,
     /// The code of the resulting finding.
     pub code: Code,

@@ -35,7 +35,7 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     LookupDiagnosis { code, cause, hint }
 }
 
-/// Builds the finding for a failed look-up: an error, which blocks the unit. It is only a warning if the
+/// Builds the finding for a failed look-up: an error, which blocks the step. It is only a warning if the
 /// image `ran` here and pinnace has no credentials or is rate limited, because the service pulls with its
 /// own credentials.
 pub fn failure(image: &ImageRef, why: &LookupError, ran: bool) -> FindingWithoutSubject {

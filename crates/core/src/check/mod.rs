@@ -95,7 +95,7 @@ pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-/// Returns whether a failed look-up of an image is an error, which blocks its unit. `ran`: the image ran in
+/// Returns whether a failed look-up of an image is an error, which blocks its step. `ran`: the image ran in
 /// the service before.
 pub fn blocks(image: &ImageRef, fact: &Fact<super::registry::ResolvedImage>, ran: bool) -> bool {
     fact.failed().is_some_and(|why| failure(image, why, ran).severity == Severity::Error)

@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::image::ImageRef;
 use crate::pins;
 use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, effective};
-use crate::plan::{Plan, PlanKind, Step, UnitAction};
+use crate::plan::{Plan, PlanKind, Step, StepAction};
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
@@ -86,7 +86,7 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
     }
     let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
     let (doc, before) = (read(&plan.pins_after), read(&plan.pins_before));
-    FixInput { group: &plan.group, doc: &doc, before: &before, units: &plan.units, world, facts }.fix()
+    FixInput { group: &plan.group, doc: &doc, before: &before, units: &plan.steps, world, facts }.fix()
 }
 
 /// The input of a fix; `units` is empty unless it is made for a plan.
@@ -153,11 +153,11 @@ impl<'a> FixInput<'a> {
 
     /// Returns the image that the fix sets for a service.
     fn kept(&self, service: &'a Service) -> Result<ExportedService<'a>, Omission> {
-        let unit = self.units.iter().find(|unit| unit.is_on(&service.id));
-        if unit.is_some_and(|unit| unit.action == UnitAction::Blocked) {
+        let step = self.units.iter().find(|step| step.is_on(&service.id));
+        if step.is_some_and(|step| step.action == StepAction::Blocked) {
             return Err(Omission::Out("blocked by an error"));
         }
-        let moved = unit.filter(|unit| matches!(unit.action, UnitAction::Rollback | UnitAction::Update));
+        let moved = step.filter(|step| matches!(step.action, StepAction::Rollback | StepAction::Update));
         let wished = effective(self.group, self.doc, self.before, service, self.world, self.facts);
         let by_manifest = match &wished.origin {
             ImageOrigin::Runs if moved.is_none() => return Err(Omission::Unwished),
@@ -474,12 +474,12 @@ mod tests {
         assert_eq!(fix.text, format!("services:\n  api:\n    image: {}", at("r.io/api:2", '2')));
         // A rollback leaves no pin; the fix keeps the image that it rolls back to.
         made.pins_after = None;
-        for unit in &mut made.units {
-            (unit.action, unit.image_mut().unwrap().to.image) = (UnitAction::Rollback, "r.io/api:0".into());
+        for unit in &mut made.steps {
+            (unit.action, unit.image_mut().unwrap().to.image) = (StepAction::Rollback, "r.io/api:0".into());
         }
         assert_eq!(of_plan(&made, &world, &facts).unwrap().text, "services:\n  api:\n    image: r.io/api:0");
-        for unit in &mut made.units {
-            unit.action = UnitAction::Blocked;
+        for unit in &mut made.steps {
+            unit.action = StepAction::Blocked;
         }
         made.pins_after = Some("[service.api]\nimage = 'r.io/api:2'\n[service.on]\nimage = 'r.io/on:1'\n".into());
         let fix = of_plan(&made, &world, &facts).unwrap();

@@ -8,9 +8,9 @@ use crate::world::World;
 
 /// Creates the fix for a plan that sets numbers of replicas. `None` for a database: its spec has no such number.
 pub(super) fn fix(plan: &Plan, world: &World) -> Option<PermanentFix> {
-    let set = plan.active().filter_map(|(_, unit)| {
-        let to = unit.replicas()?.to;
-        Some((unit, to, world.services.get(unit.service()?.id)?))
+    let set = plan.active().filter_map(|(_, step)| {
+        let to = step.replicas()?.to;
+        Some((step, to, world.services.get(step.service()?.id)?))
     });
     let set: Vec<(&Step, u64, &Service)> = set.collect();
     let form = FixFormat::of(&plan.group);
@@ -23,7 +23,7 @@ pub(super) fn fix(plan: &Plan, world: &World) -> Option<PermanentFix> {
             };
             format!("services:{}", set.iter().map(line).collect::<String>())
         }
-        FixFormat::Docker => set.iter().map(|(unit, ..)| unit.command()).collect::<Vec<_>>().join("\n"),
+        FixFormat::Docker => set.iter().map(|(step, ..)| step.command()).collect::<Vec<_>>().join("\n"),
     };
     let holds = set.iter().map(|(_, _, service)| clean(&member_of(service))).collect();
     Some(PermanentFix { form, holds, text, notes: Vec::new() })

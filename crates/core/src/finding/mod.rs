@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
-    /// A problem that blocks its unit, or the whole plan.
+    /// A problem that blocks its step, or the whole plan.
     Error,
     /// A risk that the operator can remove by editing, or has to acknowledge once per plan.
     Warning,
@@ -44,7 +44,7 @@ pub struct Finding {
     /// The hint for the operator; empty if nothing has to be done.
     #[serde(default)]
     pub hint: String,
-    /// The names of the services whose units an error blocks. Empty for none, or, for an
+    /// The names of the services whose steps an error blocks. Empty for none, or, for an
     /// error of the pin document, for all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,

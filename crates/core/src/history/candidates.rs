@@ -13,7 +13,7 @@ use crate::history::{
 };
 use crate::image::{Digest, ImageRef, digest_of, same};
 use crate::image_tag::{constancy, family};
-use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, UnitState};
+use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, StepState};
 use crate::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
@@ -258,7 +258,7 @@ impl EvidenceList {
             let at = step.at();
             let source = || CandidateSource::Change(step.entry.slot.change.clone());
             let after = self.note(&step.after, source());
-            if matches!(step.state, UnitState::Done) {
+            if matches!(step.state, StepState::Done) {
                 // Where another client brought a further image in between, the end is not known.
                 after.was(at, ends.iter().find(|(image, _)| same(image, &step.after.image)).and_then(|(_, end)| *end));
                 ends = vec![(&step.before.image, at)];
@@ -486,7 +486,7 @@ pub(super) mod tests {
     use crate::history::external_deploy_detection::sighting;
     use crate::journal::{ChangeSlot, ChangeState, SlotContent};
     use crate::plan::{
-        ChangeRecord, ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepKind, TaskImpact, UnitAction,
+        ChangeRecord, ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact,
     };
     use crate::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
     use crate::sample;
@@ -545,7 +545,7 @@ pub(super) mod tests {
         }
 
         /// Adds a change that was started `hours_ago` and ended in this unit state.
-        pub fn change(&mut self, hours_ago: i64, to: &str, state: UnitState, platforms: Option<&str>) {
+        pub fn change(&mut self, hours_ago: i64, to: &str, state: StepState, platforms: Option<&str>) {
             self.seq += 1;
             let (from, change) = (self.service.image().to_owned(), format!("change-{}", self.seq));
             let edit =
@@ -563,7 +563,7 @@ pub(super) mod tests {
             let record = ChangeRecord { v: 1, change: change.clone().into(), plan, extra: serde_json::Map::new() };
             self.world
                 .apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
-            if state == UnitState::Done {
+            if state == StepState::Done {
                 self.service.places.image = to.to_owned();
                 self.service.updated = Some(at(hours_ago));
                 if let Some(after) = platforms {
@@ -579,7 +579,7 @@ pub(super) mod tests {
             let image =
                 ImageStep { edits, ..ImageStep::new(self.service.id.clone(), from, to, self.service.rest.clone()) };
             let effect = TaskImpact { restarts: 1, ..TaskImpact::default() };
-            Step { hosts: "a".into(), effect, ..Step::new("web", UnitAction::Update, StepKind::Image(image)) }
+            Step { hosts: "a".into(), effect, ..Step::new("web", StepAction::Update, StepKind::Image(image)) }
         }
 
         fn plan(&self, unit: Step) -> Plan {
@@ -594,20 +594,20 @@ pub(super) mod tests {
                 api: String::new(),
                 pins_before: None,
                 pins_after: None,
-                units: vec![unit],
+                steps: vec![unit],
                 findings: Vec::new(),
                 extra: serde_json::Map::new(),
             }
         }
 
-        pub fn slot(&self, change: &ChangeId, hours_ago: i64, state: UnitState) -> ChangeSlot {
+        pub fn slot(&self, change: &ChangeId, hours_ago: i64, state: StepState) -> ChangeSlot {
             let labels = SlotContent {
                 group: self.group.to_string(),
                 owner: String::new(),
                 beat: 1,
                 state: match state {
-                    UnitState::Done => ChangeState::Done,
-                    UnitState::Updating => ChangeState::Running,
+                    StepState::Done => ChangeState::Done,
+                    StepState::Updating => ChangeState::Running,
                     _ => ChangeState::Failed,
                 },
                 units: vec![state],
@@ -660,9 +660,9 @@ pub(super) mod tests {
         let mut tale = HistorySample::of("r/web:1");
         tale.service.constraints = vec!["node.hostname==a".into()];
         tale.seen();
-        tale.change(100, &pinned("2"), UnitState::Done, None);
-        tale.change(60, &pinned("3"), UnitState::RolledBack, None);
-        tale.change(50, &pinned("4"), UnitState::Done, None);
+        tale.change(100, &pinned("2"), StepState::Done, None);
+        tale.change(60, &pinned("3"), StepState::RolledBack, None);
+        tale.change(50, &pinned("4"), StepState::Done, None);
         // Since then, another client updated the service.
         tale.service.previous = Some(tale.service.places.clone());
         tale.service.places.image = pinned("5");
@@ -712,8 +712,8 @@ pub(super) mod tests {
     #[test]
     fn one_entry_an_image_however_it_is_called() {
         let mut tale = HistorySample::of(&pinned("1"));
-        tale.change(20, &pinned("2"), UnitState::Done, None);
-        tale.change(10, &pinned("1").replace(":1@", ":one@"), UnitState::Done, None);
+        tale.change(20, &pinned("2"), StepState::Done, None);
+        tale.change(10, &pinned("1").replace(":1@", ":one@"), StepState::Done, None);
         let all = tale.list(&Facts::default());
         assert_eq!(all.len(), 2, "{all:?}");
         assert!(all[0].0.starts_with("one "), "by the name it has now: {all:?}");
@@ -722,9 +722,9 @@ pub(super) mod tests {
     #[test]
     fn places_are_to_the_letter_what_they_were_at_any_depth() {
         let mut tale = HistorySample::of("r/web:1");
-        tale.change(40, &pinned("2"), UnitState::Done, Some("amd"));
-        tale.change(30, &pinned("3"), UnitState::Done, None);
-        tale.change(20, &pinned("4"), UnitState::Done, Some("arm"));
+        tale.change(40, &pinned("2"), StepState::Done, Some("amd"));
+        tale.change(30, &pinned("3"), StepState::Done, None);
+        tale.change(20, &pinned("4"), StepState::Done, Some("arm"));
         let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
         let platforms = |tag: &str| {
             let places = &all.iter().find(|one| one.is_meant(tag)).unwrap().places;
@@ -737,7 +737,7 @@ pub(super) mod tests {
     #[test]
     fn immutable_tags_of_the_registry_come_last_and_only_those_not_known() {
         let mut tale = HistorySample::of("r/web:1.2.0-std-1");
-        tale.change(20, &pinned("1.3.0-std-1"), UnitState::Done, None);
+        tale.change(20, &pinned("1.3.0-std-1"), StepState::Done, None);
         let names =
             ["1.2.0-std-1", "1.3.0-std-1", "1.3.0-std-2", "1.4.0-std-1", "1.4.0-alpine3-20260101", "latest", "1.4"];
         let tags = Tags { names: names.map(str::to_owned).to_vec(), cut: false };
@@ -763,7 +763,7 @@ pub(super) mod tests {
     #[test]
     fn a_person_names_it_by_text_tag_digest_or_its_beginning() {
         let mut tale = HistorySample::of(&pinned("1"));
-        tale.change(20, &pinned("2"), UnitState::Done, None);
+        tale.change(20, &pinned("2"), StepState::Done, None);
         let all = earlier(&tale.world, &tale.group, &tale.service, &Facts::default(), sample::NOW);
         let digest = digest_of(&pinned("1")).unwrap();
         let short = format!("@{}", digest.short());
@@ -780,7 +780,7 @@ pub(super) mod tests {
     #[test]
     fn what_others_deployed_in_between_ends_a_run() {
         let mut tale = HistorySample::of(&pinned("0"));
-        tale.change(100, &pinned("1"), UnitState::Done, None);
+        tale.change(100, &pinned("1"), StepState::Done, None);
         // Another client brought 2 and then 3: when 1 was replaced is not known.
         tale.service.previous = Some(EditableFields { image: pinned("2"), ..tale.service.places.clone() });
         tale.service.places.image = pinned("3");
@@ -803,9 +803,9 @@ pub(super) mod tests {
     #[test]
     fn a_node_that_could_not_get_an_image_says_nothing_about_its_runs() {
         let mut tale = HistorySample::of(&pinned("0"));
-        tale.change(100, &pinned("1"), UnitState::Done, None);
-        tale.change(50, &pinned("2"), UnitState::Done, None);
-        tale.change(2, &pinned("1"), UnitState::RolledBack, None);
+        tale.change(100, &pinned("1"), StepState::Done, None);
+        tale.change(50, &pinned("2"), StepState::Done, None);
+        tale.change(2, &pinned("1"), StepState::RolledBack, None);
         let lacked = tale.task(&pinned("1"), "a", TaskState::Rejected, 2, 2);
         let lacked = Task { error: format!("No such image: {}", pinned("1")).into(), ..lacked };
         tale.tasks(vec![lacked.clone()]);

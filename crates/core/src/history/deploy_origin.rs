@@ -4,7 +4,7 @@ use super::service_update::likely_client;
 use super::steps;
 use crate::id::ChangeId;
 use crate::image::same;
-use crate::journal::{ExternalEventKind, UnitState};
+use crate::journal::{ExternalEventKind, StepState};
 use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
@@ -28,8 +28,8 @@ pub(crate) fn deploy_origin(world: &World, group: &GroupKey, service: &Service) 
     let (changes, _) = steps(world, group, service);
     // A change with the same image before and after it is a restart.
     let brought = changes.iter().find(|step| match step.state {
-        UnitState::Done => is(&step.after.image) && !is(&step.before.image),
-        UnitState::RolledBack => is(&step.before.image) && !is(&step.after.image),
+        StepState::Done => is(&step.after.image) && !is(&step.before.image),
+        StepState::RolledBack => is(&step.before.image) && !is(&step.after.image),
         _ => false,
     });
     let event = world.events().iter().rev().find(|event| {

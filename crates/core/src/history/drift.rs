@@ -5,7 +5,7 @@ use super::service_steps::unit_of;
 use crate::history::{ServiceChangeEntry, known, steps};
 use crate::id::ChangeId;
 use crate::image::{ImageRef, digest_of, same};
-use crate::journal::UnitState;
+use crate::journal::StepState;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
 use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service};
 use crate::time::Time;
@@ -85,7 +85,7 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     }
     let floating = in_force.rules_for(group, service).floating.unwrap_or(false);
     let (steps, _) = steps(world, group, service);
-    let done = steps.iter().find(|step| step.state == UnitState::Done);
+    let done = steps.iter().find(|step| step.state == StepState::Done);
     // The image that the pin's change left is what the pin resolved to, with digest. A
     // floating pin is held to its tag only.
     let fixed = done.filter(|step| !floating && (pinned == MANIFEST || means(pinned, &step.after.image)));
@@ -164,7 +164,7 @@ mod tests {
     /// Returns the drift after a change set the image to `left` and another client set it to `has`.
     fn drift(pin: &str, left: &str, has: &str) -> Option<Drift> {
         let mut tale = HistorySample::of("r/web:0");
-        tale.change(10, left, UnitState::Done, None);
+        tale.change(10, left, StepState::Done, None);
         has.clone_into(&mut tale.service.places.image);
         tale.service.updated = Some(at(1));
         tale.seen();
@@ -201,24 +201,24 @@ mod tests {
     #[test]
     fn what_a_change_is_replacing_has_not_drifted() {
         let mut tale = HistorySample::of("r/web:0");
-        tale.change(10, &pinned("1"), UnitState::Done, None);
+        tale.change(10, &pinned("1"), StepState::Done, None);
         tale.service.places.image = pinned("2");
         let other = Service { id: "other".into(), ..tale.service.clone() };
         let drifted = |tale: &HistorySample| {
             [&tale.service, &other].map(|one| of(&tale.world, &tale.group, &read("image = 'r/web:1'"), one).is_some())
         };
         assert_eq!(drifted(&tale), [true, true]);
-        let slot = ChangeSlot { seq: 2, ..tale.slot(&"change-2".into(), 1, UnitState::Updating) };
+        let slot = ChangeSlot { seq: 2, ..tale.slot(&"change-2".into(), 1, StepState::Updating) };
         tale.world.apply(Observation::ChangeSlot(Box::new(slot)), sample::NOW);
         assert_eq!(drifted(&tale), [false, false], "before its record is read");
-        tale.change(1, &pinned("2"), UnitState::Updating, None);
+        tale.change(1, &pinned("2"), StepState::Updating, None);
         assert_eq!(drifted(&tale), [false, true]);
     }
 
     #[test]
     fn since_when_and_when_it_was_right() {
         let mut tale = HistorySample::of("r/web:0");
-        tale.change(10, &pinned("1"), UnitState::Done, None);
+        tale.change(10, &pinned("1"), StepState::Done, None);
         tale.service.places.image = pinned("2");
         tale.service.updated = Some(at(3));
         tale.seen();
@@ -238,7 +238,7 @@ mod tests {
         let written = SpecDifference { names: vec![STACK_IMAGE.into()], ..SpecDifference::of("/Labels") };
         let by_update = |label: Option<(&str, &str)>, state: Option<UpdateState>, differs: &[SpecDifference]| {
             let mut tale = HistorySample::of("r/web:0");
-            tale.change(10, &pinned("1"), UnitState::Done, None);
+            tale.change(10, &pinned("1"), StepState::Done, None);
             tale.service.places.image = pinned("2");
             let update = |state| UpdateStatus { state, message: String::new(), started: None, completed: None };
             tale.service.update = state.map(update);
@@ -257,9 +257,9 @@ mod tests {
         assert_eq!(by(Some((DATABASE, "s")), None), DriftAuthor::ControlPlane);
         assert_eq!(by(None, Some(UpdateState::RollbackCompleted)), DriftAuthor::Engine);
         assert_eq!(by(Some((STACK_IMAGE, "r/web:2")), Some(UpdateState::RollbackStarted)), DriftAuthor::Engine);
-        for state in [UnitState::Failed, UnitState::Done] {
+        for state in [StepState::Failed, StepState::Done] {
             let mut left = HistorySample::of("r/web:0");
-            left.change(10, &pinned("1"), UnitState::Done, None);
+            left.change(10, &pinned("1"), StepState::Done, None);
             left.change(5, &pinned("2"), state, None);
             left.service.places.image = pinned("2");
             left.seen();

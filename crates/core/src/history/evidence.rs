@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::finding::Code;
 use crate::image::same;
-use crate::journal::{ChangeEntry, ChangeState, UnitState};
+use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
 use crate::swarm::{
     GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState,
@@ -192,7 +192,7 @@ fn change_despite_edit<'a>(
     };
     world.history(group).newest_first().find_map(|entry| {
         let plan = &entry.record.as_ref()?.plan;
-        let has_failed = entry.unit_state(to_it(plan)?) != UnitState::Done;
+        let has_failed = entry.step_state(to_it(plan)?) != StepState::Done;
         Some((has_failed && plan.finds(Code::OtherEdit, &service.name)).then_some(entry))
     })?
 }
@@ -237,23 +237,23 @@ fn conclude(runs: &[ProvenRun], failed: &[Option<Time>]) -> ImageEvidence {
     ImageEvidence { verdict: RunVerdict::Ran, longest, failed_last, in_sibling: false, was_missing: false }
 }
 
-/// Returns the units of changes that replaced this image in a service, with the start of the change. They say how it ran then.
+/// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
 fn replaced<'a>(
     world: &'a World,
     group: &GroupKey,
     service: &'a Service,
     text: &'a str,
 ) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
-    let units = world.history(group).newest_first().flat_map(|entry| {
+    let steps = world.history(group).newest_first().flat_map(|entry| {
         let began = entry.slot.labels.at.or(entry.slot.created);
         entry
             .record
             .iter()
-            .flat_map(|record| &record.plan.units)
+            .flat_map(|record| &record.plan.steps)
             .filter_map(Step::service)
-            .map(move |unit| (unit, began))
+            .map(move |step| (step, began))
     });
-    units.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
+    steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
 }
 
 fn is_well(world: &World, service: &Service) -> bool {
@@ -279,36 +279,36 @@ fn journal_says(
 ) -> Option<(JournalVerdict, Option<Time>)> {
     let outcomes = world.history(group).newest_first().filter_map(|entry| {
         let plan = &entry.record.as_ref()?.plan;
-        let units = &plan.units;
+        let units = &plan.steps;
         // Another number of replicas says nothing about the image: a new task may fail for lack of room.
         let at = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image))?.at;
 
         let began = entry.slot.labels.at.or(entry.slot.created);
         // A change of a service without tasks is done at once, and proves nothing.
-        let tasks = units.get(at).map_or(0, |unit| unit.effect.restarts + unit.effect.stays);
-        // The last unit that was touched is the one that failed: those before it may have gone back only because of it.
-        let is_last = (at + 1..units.len()).all(|later| entry.unit_state(later) == UnitState::Untouched);
+        let tasks = units.get(at).map_or(0, |step| step.effect.restarts + step.effect.stays);
+        // The last step that was touched is the one that failed: those before it may have gone back only because of it.
+        let is_last = (at + 1..units.len()).all(|later| entry.step_state(later) == StepState::Untouched);
         // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
-        let is_kept = |(at, unit): (usize, &Step)| match entry.unit_state(at) {
-            UnitState::Done => unit.image().is_some_and(|image| image.why_kept().is_some()),
-            state => matches!(state, UnitState::Untouched | UnitState::RolledBack),
+        let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
+            StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
+            state => matches!(state, StepState::Untouched | StepState::RolledBack),
         };
         let change = match entry.slot.labels.state {
             ChangeState::Partial if units.iter().enumerate().all(is_kept) => ChangeState::Failed,
             state => state,
         };
-        let verdict = match (entry.unit_state(at), change) {
-            (UnitState::Done, _) if tasks == 0 => return None,
-            (UnitState::Done, _) => JournalVerdict::Ran,
+        let verdict = match (entry.step_state(at), change) {
+            (StepState::Done, _) if tasks == 0 => return None,
+            (StepState::Done, _) => JournalVerdict::Ran,
             _ if plan.finds(Code::OtherEdit, &service.name) => return None,
-            (UnitState::Failed | UnitState::RolledBack, ChangeState::Failed) if !is_last => return None,
-            // Of a change that the operator took back or left in part, a unit can have failed on its way back.
-            (UnitState::Failed | UnitState::RolledBack, ChangeState::Failed)
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if !is_last => return None,
+            // Of a change that the operator took back or left in part, a step can have failed on its way back.
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed)
                 if lacked_since(world, service, text, began) =>
             {
                 JournalVerdict::Lacked
             }
-            (UnitState::Failed | UnitState::RolledBack, ChangeState::Failed) => JournalVerdict::Failed,
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) => JournalVerdict::Failed,
             _ => return None,
         };
         Some((verdict, began))
@@ -371,7 +371,7 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
         world.history(group).newest_first().find_map(|entry| {
             let PlacedImageStep { at, image, .. } = entry.record.as_ref()?.plan.image_step(&service.id)?;
 
-            let to = (entry.unit_state(at) == UnitState::Done).then_some(&image.to.image);
+            let to = (entry.step_state(at) == StepState::Done).then_some(&image.to.image);
             to.into_iter().chain([&image.from.image]).find(|image| well(image)).cloned()
         })
     };
@@ -495,7 +495,7 @@ mod tests {
         }
     }
 
-    fn labels(group: &GroupKey, over: ChangeState, unit: UnitState) -> crate::journal::SlotContent {
+    fn labels(group: &GroupKey, over: ChangeState, unit: StepState) -> crate::journal::SlotContent {
         crate::journal::SlotContent {
             group: group.to_string(),
             owner: String::new(),
@@ -512,15 +512,15 @@ mod tests {
         }
     }
 
-    fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: UnitState) {
+    fn changed(world: &mut World, service: &Service, seq: u64, to: &str, state: StepState) {
         use crate::journal::ChangeSlot;
-        use crate::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepKind, TaskImpact, UnitAction};
+        use crate::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, TaskImpact};
         let group = GroupKey::of(service);
-        let over = if state == UnitState::Done { ChangeState::Done } else { ChangeState::Failed };
+        let over = if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed };
         let image =
             ImageStep::new(service.id.clone(), SpecImage::new("r/web:from"), SpecImage::new(to), service.rest.clone());
         let effect = TaskImpact { restarts: 1, ..TaskImpact::default() };
-        let unit = Step { effect, ..Step::new(&service.name, UnitAction::Update, StepKind::Image(image)) };
+        let unit = Step { effect, ..Step::new(&service.name, StepAction::Update, StepKind::Image(image)) };
         let plan = Plan {
             v: 1,
             id: String::new(),
@@ -532,7 +532,7 @@ mod tests {
             api: String::new(),
             pins_before: None,
             pins_after: None,
-            units: vec![unit],
+            steps: vec![unit],
             findings: Vec::new(),
             extra: serde_json::Map::new(),
         };
@@ -558,11 +558,11 @@ mod tests {
         let service = sample::service("web", "r/web:bad");
         let group = GroupKey::of(&service);
         let mut world = world(&service, vec![task("f", &service, "r/web:bad", TaskState::Rejected, 1)]);
-        changed(&mut world, &service, 1, "r/web:x", UnitState::RolledBack);
+        changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
         assert!(failed_here(&world, &group, &service, "r/web:x") && !ran_here(&world, &group, &service, "r/web:x"));
-        changed(&mut world, &service, 2, "r/web:x", UnitState::Done);
+        changed(&mut world, &service, 2, "r/web:x", StepState::Done);
         assert!(!failed_here(&world, &group, &service, "r/web:x") && ran_here(&world, &group, &service, "r/web:x"));
-        changed(&mut world, &service, 3, "r/web:x", UnitState::Failed);
+        changed(&mut world, &service, 3, "r/web:x", StepState::Failed);
         assert!(failed_here(&world, &group, &service, "r/web:x"), "the newest word counts");
     }
 
@@ -641,11 +641,11 @@ mod tests {
         let service = sample::service("web", "r/web:now");
         let group = GroupKey::of(&service);
         let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Rejected, 1)]);
-        changed(&mut world, &service, 1, "r/web:x", UnitState::Done);
+        changed(&mut world, &service, 1, "r/web:x", StepState::Done);
         assert_eq!(evidence(&world, &group, &service, "r/web:x").verdict, RunVerdict::Ran);
         let entry = world.history(&group).newest().unwrap();
         let (change, mut record) = (entry.slot.change.clone(), entry.record.clone().unwrap());
-        record.plan.units[0].effect = crate::plan::TaskImpact::default();
+        record.plan.steps[0].effect = crate::plan::TaskImpact::default();
         world.apply(Observation::Record { change, record: Some(Box::new(record)) }, sample::NOW);
         assert_eq!(evidence(&world, &group, &service, "r/web:x").verdict, RunVerdict::NotKnown);
     }
@@ -655,15 +655,15 @@ mod tests {
         let service = sample::service("web", "r/web:now");
         let group = GroupKey::of(&service);
         for (next, verdict) in
-            [(UnitState::Untouched, RunVerdict::FailedHere), (UnitState::RolledBack, RunVerdict::NotKnown)]
+            [(StepState::Untouched, RunVerdict::FailedHere), (StepState::RolledBack, RunVerdict::NotKnown)]
         {
             let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Rejected, 1)]);
-            changed(&mut world, &service, 1, "r/web:x", UnitState::RolledBack);
+            changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
             let entry = world.history(&group).newest().unwrap();
             let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
-            let mut other = record.plan.units[0].clone();
+            let mut other = record.plan.steps[0].clone();
             other.image_mut().unwrap().service = "other".into();
-            record.plan.units.push(other);
+            record.plan.steps.push(other);
             slot.labels.units.push(next);
             (slot.index, slot.labels.beat) = (2, 2);
             let change = slot.change.clone();
@@ -678,14 +678,14 @@ mod tests {
         let service = sample::service("web", "r/web:now");
         for (is_repaired, verdict) in [(true, RunVerdict::FailedHere), (false, RunVerdict::NotKnown)] {
             let mut world = world(&service, vec![task("f", &service, "r/web:now", TaskState::Running, 1)]);
-            changed(&mut world, &service, 1, "r/web:x", UnitState::RolledBack);
+            changed(&mut world, &service, 1, "r/web:x", StepState::RolledBack);
             let entry = world.history(&GroupKey::of(&service)).newest().unwrap();
             let (mut slot, mut record) = (entry.slot.clone(), entry.record.clone().unwrap());
-            let mut other = record.plan.units[0].clone();
+            let mut other = record.plan.steps[0].clone();
             let image = other.image_mut().unwrap();
             (image.service, image.fared.failed) = ("other".into(), is_repaired);
-            record.plan.units.insert(0, other);
-            slot.labels.units.insert(0, UnitState::Done);
+            record.plan.steps.insert(0, other);
+            slot.labels.units.insert(0, StepState::Done);
             slot.labels.state = ChangeState::Partial;
             (slot.index, slot.labels.beat) = (2, 2);
             let change = slot.change.clone();

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::id::{ChangeId, ServiceId};
 use crate::image::digest_of;
-use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, UnitState};
+use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, StepState};
 use crate::plan::{ChangeRecord, PlacedImageStep, Plan, PlanKind, UnknownKeys};
 use crate::registry::FactQuery;
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
@@ -45,7 +45,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         api: world.engine.api.clone(),
         pins_before: None,
         pins_after: None,
-        units: sightings.iter().map(ExternalDeploy::unit).collect(),
+        steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         findings: Vec::new(),
         extra: UnknownKeys::new(),
     };
@@ -107,9 +107,9 @@ fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
     for entry in history.newest_first() {
         for PlacedImageStep { at, image: step, .. } in entry.record.iter().flat_map(|record| record.plan.image_steps())
         {
-            let image = match entry.unit_state(at) {
-                UnitState::Done => &step.to.image,
-                UnitState::RolledBack => &step.from.image,
+            let image = match entry.step_state(at) {
+                StepState::Done => &step.to.image,
+                StepState::RolledBack => &step.from.image,
                 _ => continue,
             };
             known.entry(&step.service).or_insert((entry.slot.created, image));

@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::service_update::{ServiceUpdate, TOLERANCE};
 use crate::id::NodeId;
 use crate::journal::{
-    ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction, UnitState,
+    ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction, StepState,
 };
 use crate::plan::{ChangeRecord, SpecEdit, Target};
 use crate::registry::FactQuery;
@@ -228,27 +228,27 @@ fn was_down_before(world: &World, node: &NodeId, at: Time) -> bool {
     world.events().iter().rev().find_map(condition).unwrap_or(false)
 }
 
-/// Returns the edits of a node's availability or role by a change, each with the state of its unit.
+/// Returns the edits of a node's availability or role by a change, each with the state of its step.
 pub(super) fn node_edits<'a>(
     entry: &ChangeEntry,
     record: &'a ChangeRecord,
     node: &NodeId,
     path: &str,
-) -> Vec<(UnitState, &'a SpecEdit)> {
-    let of_node = record.plan.active().filter(|(_, unit)| unit.target() == Target::Node(node));
-    let edits = of_node.filter_map(|(at, unit)| {
-        let edit = unit.edits().iter().find(|edit| edit.path == path);
-        edit.map(|edit| (entry.unit_state(at), edit))
+) -> Vec<(StepState, &'a SpecEdit)> {
+    let of_node = record.plan.active().filter(|(_, step)| step.target() == Target::Node(node));
+    let edits = of_node.filter_map(|(at, step)| {
+        let edit = step.edits().iter().find(|edit| edit.path == path);
+        edit.map(|edit| (entry.step_state(at), edit))
     });
     edits.collect()
 }
 
 /// Returns the value that these edits left; `None` if none of them was made.
-pub(super) fn value_left<'a>(edits: &[(UnitState, &'a SpecEdit)]) -> Option<&'a Option<Value>> {
-    let carrying = |state: &UnitState| matches!(state, UnitState::Updating | UnitState::Done | UnitState::Failed);
+pub(super) fn value_left<'a>(edits: &[(StepState, &'a SpecEdit)]) -> Option<&'a Option<Value>> {
+    let carrying = |state: &StepState| matches!(state, StepState::Updating | StepState::Done | StepState::Failed);
     // What stays of several edits of a node is the last one that was not rolled back, or else the value before the first.
     let last = edits.iter().rev().find(|(state, _)| carrying(state)).map(|(_, edit)| &edit.after);
-    let first = edits.iter().find(|(state, _)| *state != UnitState::Untouched).map(|(_, edit)| &edit.before);
+    let first = edits.iter().find(|(state, _)| *state != StepState::Untouched).map(|(_, edit)| &edit.before);
     last.or(first)
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::history::did_run;
 use crate::id::ServiceId;
 use crate::image::{Digest, digest_of};
-use crate::journal::UnitState;
+use crate::journal::StepState;
 use crate::name_list::join_names;
 use crate::plan::{CandidateNode, PlacedImageStep};
 use crate::sanitize::clean;
@@ -80,7 +80,7 @@ pub(crate) fn ran_on(
             // A record names the nodes as they were before the change. Only for a service with a single possible node
             // is that also where the new image ran.
             if is(&image.to.image)
-                && entry.unit_state(at) == UnitState::Done
+                && entry.step_state(at) == StepState::Done
                 && is_bound(world, &image.service, &step.hosts)
             {
                 note(&step.hosts, entry.slot.labels.at.or(entry.slot.created));
@@ -224,7 +224,7 @@ mod tests {
             let mut tale = HistorySample::of("r/web:0");
             tale.service.constraints = vec![constraint.to_owned()];
             tale.seen();
-            tale.change(10, &pinned("1"), UnitState::Done, None);
+            tale.change(10, &pinned("1"), StepState::Done, None);
             let digest = digest_of(&pinned("1")).unwrap();
             let on: Vec<String> = ran_on(&tale.world, &tale.group, &digest, did_run).into_keys().collect();
             assert_eq!(on, ran, "{constraint}");

@@ -51,8 +51,8 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
     let named = history.newest_first().find(|entry| {
         let plan = entry.record.iter().map(|record| &record.plan);
         plan.into_iter().any(|plan| {
-            let mut units = plan.units.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
-            units.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
+            let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
+            steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
                 || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
         })
     });

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::id::ChangeId;
-use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, UnitState};
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit};
 use crate::registry::FactQuery;
@@ -91,7 +91,7 @@ pub(super) fn replaced_images<'a>(world: &'a World, service: &'a Service) -> imp
     })
 }
 
-/// Returns the unit of a change that edited the image of this service or restarted its tasks, with its state; `Ok(None)` if
+/// Returns the step of a change that edited the image of this service or restarted its tasks, with its state; `Ok(None)` if
 /// the change did not, or its record does not exist any more. A change of the number of replicas is none.
 ///
 /// # Errors
@@ -101,7 +101,7 @@ pub(super) fn unit_of<'a>(
     group: &GroupKey,
     entry: &'a ChangeEntry,
     service: &Service,
-) -> Result<Option<(&'a ImageStep, UnitState)>, ChangeId> {
+) -> Result<Option<(&'a ImageStep, StepState)>, ChangeId> {
     if entry.slot.labels.state == ChangeState::Abandoned {
         return Ok(None);
     }
@@ -109,15 +109,15 @@ pub(super) fn unit_of<'a>(
         let gone = world.history(group).is_gone(entry);
         return if gone { Ok(None) } else { Err(entry.slot.change.clone()) };
     };
-    Ok(record.plan.image_update(&service.id).map(|placed| (placed.image, entry.unit_state(placed.at))))
+    Ok(record.plan.image_update(&service.id).map(|placed| (placed.image, entry.step_state(placed.at))))
 }
 
 /// A change that edited a service, with the service's editable fields before and after it.
 pub struct ServiceChangeEntry<'a> {
     /// The journal's entry of the change.
     pub entry: &'a ChangeEntry,
-    /// The state of the unit that edits the service.
-    pub state: UnitState,
+    /// The state of the step that edits the service.
+    pub state: StepState,
     pub before: EditableFields,
     /// The editable fields that the change wanted.
     pub after: EditableFields,
@@ -142,17 +142,17 @@ pub fn steps<'a>(
     let (mut found, mut wants) = (Vec::new(), BTreeSet::new());
     let mut now = service.places.clone();
     for entry in world.history(group).newest_first() {
-        let (unit, state) = match unit_of(world, group, entry, service) {
-            Ok(Some(unit)) => unit,
+        let (step, state) = match unit_of(world, group, entry, service) {
+            Ok(Some(step)) => step,
             Ok(None) => continue,
             Err(change) => {
                 wants.insert(FactQuery::Record(change));
                 continue;
             }
         };
-        let before = undone(&now, &unit.edits, &unit.from.image);
-        let after = redone(&now, &unit.edits, &unit.to.image);
-        if !matches!(state, UnitState::Untouched | UnitState::RolledBack) {
+        let before = undone(&now, &step.edits, &step.from.image);
+        let after = redone(&now, &step.edits, &step.to.image);
+        if !matches!(state, StepState::Untouched | StepState::RolledBack) {
             now = before.clone();
         }
         found.push(ServiceChangeEntry { entry, state, before, after });
@@ -160,12 +160,12 @@ pub fn steps<'a>(
     (found, wants)
 }
 
-/// Returns the fields with a unit's edits reverted.
+/// Returns the fields with a step's edits reverted.
 pub(super) fn undone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
     edited(now, edits, image, |edit| if edit.kept { edit.after.as_ref() } else { edit.before.as_ref() })
 }
 
-/// Returns the fields with a unit's edits applied.
+/// Returns the fields with a step's edits applied.
 pub(crate) fn redone(now: &EditableFields, edits: &[SpecEdit], image: &str) -> EditableFields {
     edited(now, edits, image, |edit| edit.after.as_ref())
 }

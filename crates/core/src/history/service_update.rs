@@ -7,7 +7,7 @@ use crate::id::{ChangeId, ServiceId};
 use crate::image::same;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, GroupHistory, KnownEvents, ServiceAction,
-    UnitState, may_be_same_revision,
+    StepState, may_be_same_revision,
 };
 use crate::plan::{ImageStep, PlacedImageStep, Replicas, Step};
 use crate::registry::FactQuery;
@@ -182,12 +182,12 @@ impl<'a> ServiceUpdate<'a> {
         history.newest_first().any(|entry| self.may_be_of(entry, early) && may_explain(entry))
     }
 
-    /// Returns whether an update to a unit's image may be the unit's own. After a change was superseded, another client may
+    /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another client may
     /// bring the same image: to a service that the change never reached, or from an image that it never knew.
-    fn may_be_forward(&self, entry: &ChangeEntry, at: usize, unit: &ImageStep) -> bool {
-        match (entry.unit_state(at), self.edit) {
-            (UnitState::Untouched, _) => !entry.slot.labels.state.is_terminal(),
-            (UnitState::Superseded, UpdateEdit::Image { from, .. }) => same(&unit.from.image, from),
+    fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
+        match (entry.step_state(at), self.edit) {
+            (StepState::Untouched, _) => !entry.slot.labels.state.is_terminal(),
+            (StepState::Superseded, UpdateEdit::Image { from, .. }) => same(&step.from.image, from),
             _ => true,
         }
     }
@@ -226,17 +226,17 @@ impl<'a> ServiceUpdate<'a> {
                 return if is_gone { UpdateAuthor::Pinnace } else { UpdateAuthor::Unread(&entry.slot.change) };
             };
             // The states of an open change are written after its updates.
-            let is_begun = |at| !entry.slot.labels.state.is_terminal() || entry.unit_state(at) != UnitState::Untouched;
-            let of_service = record.plan.active().filter(|(_, unit)| unit.is_on(self.service_id));
-            let mut units = of_service.filter(|(at, _)| is_begun(*at)).peekable();
-            if units.peek().is_none() {
+            let is_begun = |at| !entry.slot.labels.state.is_terminal() || entry.step_state(at) != StepState::Untouched;
+            let of_service = record.plan.active().filter(|(_, step)| step.is_on(self.service_id));
+            let mut steps = of_service.filter(|(at, _)| is_begun(*at)).peekable();
+            if steps.peek().is_none() {
                 continue;
             }
-            let is_by = |(at, unit): (usize, &Step)| {
-                let edits = |part| edits(unit, part, may_go_back(entry, at));
-                parts.iter().all(edits) && (!is_forced || edits_path(unit, FORCE))
+            let is_by = |(at, step): (usize, &Step)| {
+                let edits = |part| edits(step, part, may_go_back(entry, at));
+                parts.iter().all(edits) && (!is_forced || edits_path(step, FORCE))
             };
-            if units.any(is_by) {
+            if steps.any(is_by) {
                 return UpdateAuthor::Pinnace;
             }
             if self.when.is_seen_time && self.is_last {
@@ -272,25 +272,25 @@ enum UpdateAuthor<'a> {
     Unread(&'a ChangeId),
 }
 
-fn edits_path(unit: &Step, path: &str) -> bool {
-    unit.edits().iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
+fn edits_path(step: &Step, path: &str) -> bool {
+    step.edits().iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
 }
 
-/// Returns whether a change may have restored what a unit had edited. One that is done, superseded or was never begun has
+/// Returns whether a change may have restored what a step had edited. One that is done, superseded or was never begun has
 /// not: another client did.
-fn may_go_back(entry: &ChangeEntry, unit: usize) -> bool {
-    match entry.unit_state(unit) {
-        UnitState::Superseded => false,
-        UnitState::Done | UnitState::Untouched => !entry.slot.labels.state.is_terminal(),
+fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
+    match entry.step_state(step) {
+        StepState::Superseded => false,
+        StepState::Done | StepState::Untouched => !entry.slot.labels.state.is_terminal(),
         _ => true,
     }
 }
 
-/// Returns whether a unit edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.
-fn edits(unit: &Step, part: &SpecDifference, goes_back: bool) -> bool {
-    match unit.replicas().filter(|_| part.path == REPLICAS) {
+/// Returns whether a step edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.
+fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
+    match step.replicas().filter(|_| part.path == REPLICAS) {
         Some(Replicas { from, to }) => part.after == Some(to) || (goes_back && part.after == Some(from)),
-        None => edits_path(unit, &part.path),
+        None => edits_path(step, &part.path),
     }
 }
 

@@ -13,7 +13,7 @@ use crate::history::service_steps::{CandidateSource, RollbackTarget, undone, uni
 use crate::history::{ImageEvidence, evidence};
 use crate::id::ChangeId;
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
-use crate::journal::{ChangeEntry, ChangeState, UnitState, short_id};
+use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
 use crate::plan::{PlanKind, Step};
 use crate::registry::{FactQuery, Facts};
 use crate::swarm::{GroupKey, Service};
@@ -101,9 +101,9 @@ impl KnownBuilds<'_> {
     fn has_named(self, tag: &str, digest: &Digest) -> bool {
         let is_it = |image: &str| image.split('@').next() == Some(tag) && digest_of(image).as_ref() == Some(digest);
         let records = self.world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-        let mut units = records.flat_map(|record| &record.plan.units).filter_map(Step::service);
+        let mut steps = records.flat_map(|record| &record.plan.steps).filter_map(Step::service);
         self.world.members(self.group).any(|service| is_it(service.image()))
-            || units.any(|unit| is_it(&unit.from.image) || is_it(&unit.to.image))
+            || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
     }
 }
 
@@ -161,37 +161,37 @@ pub(crate) fn journal_way(
     let deployed = external_deploy(world, group, service);
     let builds = KnownBuilds { world, facts, group };
     for entry in world.history(group).newest_first() {
-        let Some((unit, state)) = unit_of(world, group, entry, service)? else { continue };
-        if matches!(state, UnitState::Untouched | UnitState::RolledBack | UnitState::Superseded) {
+        let Some((step, state)) = unit_of(world, group, entry, service)? else { continue };
+        if matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded) {
             continue;
         }
         // Another client may have brought the same image again, after a further one.
-        if unit.to.image != now.image || deployed > began(entry) {
+        if step.to.image != now.image || deployed > began(entry) {
             return Ok(None);
         }
-        if builds.are_same(&unit.from.image, &unit.to.image) {
+        if builds.are_same(&step.from.image, &step.to.image) {
             // A redeploy with the same image, or the digest of its tag: the tag alone does not lead back to another build.
-            now = undone(&now, &unit.edits, &unit.from.image);
-            redeployed = Some(&unit.from.image).filter(|image| digest_of(image).is_none());
+            now = undone(&now, &step.edits, &step.from.image);
+            redeployed = Some(&step.from.image).filter(|image| digest_of(image).is_none());
             continue;
         }
         if redeployed.is_some_and(|tag| had_build_since(world, group, service, tag, began(entry))) {
             return Ok(None);
         }
         let record = entry.record.as_ref();
-        let is_rollback = record.is_some_and(|record| record.plan.kind == PlanKind::Rollback) && !unit.undoes_rollback;
-        if state == UnitState::Done && is_rollback {
+        let is_rollback = record.is_some_and(|record| record.plan.kind == PlanKind::Rollback) && !step.undoes_rollback;
+        if state == StepState::Done && is_rollback {
             return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
         }
-        if !evidence(world, group, service, &unit.from.image).is_good() {
+        if !evidence(world, group, service, &step.from.image).is_good() {
             return Ok(None);
         }
-        let places = undone(&now, &unit.edits, &unit.from.image);
+        let places = undone(&now, &step.edits, &step.from.image);
         return Ok(Some(TargetSearch::Found(Box::new(RollbackTarget {
             places,
             source: CandidateSource::Change(entry.slot.change.clone()),
             undoes: Some(entry.slot.change.clone()),
-            at: last_use(world, group, service, &unit.from.image),
+            at: last_use(world, group, service, &step.from.image),
         }))));
     }
     Ok(None)
@@ -215,23 +215,23 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
     let mut now = service.image();
     let deployed = external_deploy(world, group, service);
     for entry in world.history(group).newest_first() {
-        let Ok(Some((unit, state))) = unit_of(world, group, entry, service) else { continue };
-        let left_it = matches!(state, UnitState::Untouched | UnitState::RolledBack | UnitState::Superseded);
-        if left_it || same(&unit.from.image, &unit.to.image) {
+        let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
+        let left_it = matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded);
+        if left_it || same(&step.from.image, &step.to.image) {
             continue;
         }
-        if !same(&unit.to.image, now) || deployed > began(entry) {
+        if !same(&step.to.image, now) || deployed > began(entry) {
             break;
         }
         let is_rollback = entry.record.as_ref().is_some_and(|record| record.plan.kind == PlanKind::Rollback);
-        if !is_rollback || unit.undoes_rollback {
+        if !is_rollback || step.undoes_rollback {
             return false;
         }
-        if same(&unit.from.image, image) {
+        if same(&step.from.image, image) {
             return true;
         }
         // It was rolled back further.
-        now = &unit.from.image;
+        now = &step.from.image;
     }
     let previous = service.previous.as_ref().filter(|_| service.rollback().is_some());
     previous.is_some_and(|previous| same(&previous.image, image))
@@ -240,13 +240,13 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
 /// Returns whether somebody took an image out of a service by a rollback, and no change has brought it back since.
 pub(crate) fn was_rolled_back(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
     let verdict = |entry: &ChangeEntry| {
-        let (unit, state) = unit_of(world, group, entry, service).ok()??;
-        let is_rollback = entry.record.as_ref()?.plan.kind == PlanKind::Rollback && !unit.undoes_rollback;
+        let (step, state) = unit_of(world, group, entry, service).ok()??;
+        let is_rollback = entry.record.as_ref()?.plan.kind == PlanKind::Rollback && !step.undoes_rollback;
         let is_ordered_back = entry.slot.labels.state == ChangeState::RolledBackByUser;
-        match (same(&unit.from.image, image), same(&unit.to.image, image), state) {
-            (true, false, UnitState::Done) => Some(is_rollback),
-            (false, true, UnitState::Done) => Some(false),
-            (false, true, UnitState::RolledBack) if is_ordered_back => Some(true),
+        match (same(&step.from.image, image), same(&step.to.image, image), state) {
+            (true, false, StepState::Done) => Some(is_rollback),
+            (false, true, StepState::Done) => Some(false),
+            (false, true, StepState::RolledBack) if is_ordered_back => Some(true),
             _ => None,
         }
     };
@@ -325,7 +325,7 @@ mod tests {
     fn what_another_client_deployed_after_a_change_ran_last() {
         let (one, two, three) = (pinned("1"), pinned("2"), pinned("3"));
         let mut tale = service(&two);
-        tale.change(50, &three, UnitState::Done, None);
+        tale.change(50, &three, StepState::Done, None);
         ran(&mut tale, &[(&two, 90, 50)]);
         assert_eq!(target(&tale), Some((two.clone(), Some(at(50)))));
         deploy(&mut tale, 40, &one);
@@ -338,7 +338,7 @@ mod tests {
         tale.seen();
         assert_eq!(target(&tale), Some((one, Some(at(30)))));
         // A change that is newer than all that leads to the image before it.
-        tale.change(20, &pinned("4"), UnitState::Done, None);
+        tale.change(20, &pinned("4"), StepState::Done, None);
         assert_eq!(target(&tale), Some((three, Some(at(20)))));
     }
 
@@ -346,7 +346,7 @@ mod tests {
     fn an_image_that_came_back_was_replaced_when_it_last_ran() {
         let (one, two) = (pinned("1"), pinned("2"));
         let mut tale = service(&one);
-        tale.change(50, &two, UnitState::Done, None);
+        tale.change(50, &two, StepState::Done, None);
         deploy(&mut tale, 40, &one);
         deploy(&mut tale, 30, &two);
         ran(&mut tale, &[(&one, 90, 50)]);
@@ -362,8 +362,8 @@ mod tests {
         ran(&mut tale, &[("r/web:1", 90, 40)]);
         assert_eq!(target(&tale), None);
         let mut tale = service(&zero);
-        tale.change(50, "r/web:1", UnitState::Done, None);
-        tale.change(40, &one, UnitState::Done, None);
+        tale.change(50, "r/web:1", StepState::Done, None);
+        tale.change(40, &one, StepState::Done, None);
         ran(&mut tale, &[(&zero, 90, 50), ("r/web:1", 50, 40)]);
         assert_eq!(target(&tale), Some((zero, Some(at(50)))));
     }
@@ -373,7 +373,7 @@ mod tests {
         let (one, two) = (pinned("1"), pinned("2"));
         let mut tale = service(&two);
         tale.kind = PlanKind::Rollback;
-        tale.change(50, &one, UnitState::Done, None);
+        tale.change(50, &one, StepState::Done, None);
         let undoes = |tale: &HistorySample| undoes_rollback(&tale.world, &tale.group, &tale.service, &two);
         assert!(undoes(&tale));
         deploy(&mut tale, 40, &two);
@@ -401,7 +401,7 @@ mod tests {
             let mut tale = service(&zero);
             let mut replace = |hours, image: &str| {
                 if is_journaled {
-                    tale.change(hours, image, UnitState::Done, None);
+                    tale.change(hours, image, StepState::Done, None);
                 } else {
                     deploy(&mut tale, hours, image);
                 }
@@ -426,7 +426,7 @@ mod tests {
             for (hours, image) in
                 [(80, build("1.2", resolved)), (60, zero.clone()), (50, "r/web:1.2".into()), (40, now.clone())]
             {
-                tale.change(hours, &image, UnitState::Done, None);
+                tale.change(hours, &image, StepState::Done, None);
             }
             ran(&mut tale, &[(&zero, 60, 50), ("r/web:1.2", 50, 40)]);
             assert_eq!(target(&tale).unwrap().0, *expected, "no registry was asked");
@@ -443,8 +443,8 @@ mod tests {
             (build("1.2", "A"), build("latest", "B"), vec![]),
         ] {
             let mut tale = service(&zero);
-            tale.change(50, &first, UnitState::Done, None);
-            tale.change(40, &now, UnitState::Done, None);
+            tale.change(50, &first, StepState::Done, None);
+            tale.change(40, &now, StepState::Done, None);
             ran(&mut tale, &[(&zero, 90, 50), (&first, 50, 40)]);
             let TargetSearch::Found(way) = way_back(&tale.world, &tale.facts, &tale.group, &tale.service) else {
                 panic!()
@@ -463,14 +463,14 @@ mod tests {
     fn a_tag_with_a_new_build_leads_to_its_build_before() {
         let (zero, first, second, tag) = (pinned("0"), build("latest", "A"), build("latest", "B"), "r/web:latest");
         let mut tale = service(&zero);
-        tale.change(60, &first, UnitState::Done, None);
-        tale.change(30, &second, UnitState::Done, None);
+        tale.change(60, &first, StepState::Done, None);
+        tale.change(30, &second, StepState::Done, None);
         ran(&mut tale, &[(&zero, 90, 60), (&first, 60, 30)]);
         assert_eq!(target(&tale), Some((first.clone(), Some(at(30)))));
         // The spec had the tag alone when it was redeployed. Only old tasks know that another client had the build in between.
         let mut tale = service(&zero);
-        tale.change(60, tag, UnitState::Done, None);
-        tale.change(30, &second, UnitState::Done, None);
+        tale.change(60, tag, StepState::Done, None);
+        tale.change(30, &second, StepState::Done, None);
         ran(&mut tale, &[(&zero, 90, 60), (tag, 60, 50), (tag, 40, 30)]);
         assert_eq!(target(&tale).unwrap().0, zero, "the build of the tag is not known");
         ran(&mut tale, &[(&zero, 90, 60), (tag, 60, 50), (&first, 50, 40), (tag, 40, 30)]);

@@ -11,7 +11,7 @@ use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
-use crate::plan::{PlanKind, Scope, Step, UnitAction, Values, plural};
+use crate::plan::{PlanKind, Scope, Step, StepAction, Values, plural};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::time::Time;
@@ -92,10 +92,10 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
 
 /// Returns whether a change edited a part of its group; true as well while its record is not read.
 fn concerns(entry: &ChangeEntry, scope: &Scope) -> bool {
-    let units = entry.record.as_ref().map(|record| &record.plan.units);
-    units.is_none_or(|units| {
-        let is_of = |unit: &Step| unit.action != UnitAction::None && scope.names(&unit.member, &unit.name);
-        *scope == Scope::Group || units.iter().any(is_of)
+    let steps = entry.record.as_ref().map(|record| &record.plan.steps);
+    steps.is_none_or(|steps| {
+        let is_of = |step: &Step| step.action != StepAction::None && scope.names(&step.member, &step.name);
+        *scope == Scope::Group || steps.iter().any(is_of)
     })
 }
 

@@ -376,7 +376,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::journal::{ChangeState, SlotContent, UnitState, slot_name};
+    use crate::journal::{ChangeState, SlotContent, StepState, slot_name};
     use crate::plan::Plan;
 
     fn group() -> GroupKey {
@@ -394,7 +394,7 @@ mod tests {
             owner: String::new(),
             beat: 1,
             state,
-            units: vec![UnitState::Updating],
+            units: vec![StepState::Updating],
             post: None,
             by: "ann on host-1".into(),
             why: String::new(),
@@ -426,7 +426,7 @@ mod tests {
             api: "1.45".into(),
             pins_before: None,
             pins_after: None,
-            units: Vec::new(),
+            steps: Vec::new(),
             findings: Vec::new(),
             extra: serde_json::Map::new(),
         };

@@ -1,7 +1,7 @@
 //! External deploys: images that ran well in a service but were not deployed by a change, recorded when
 //! observed.
 //!
-//! A record of kind `seen` holds the observations of one group at one time, one unit per service. It has no
+//! A record of kind `seen` holds the observations of one group at one time, one step per service. It has no
 //! slot, because nothing was changed and nothing was claimed. A watching console writes the same record to
 //! its local log.
 
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::VERSION;
 use crate::id::{ChangeId, ServiceId};
 use crate::image::Digest;
-use crate::plan::{ChangeRecord, ImageStep, PlanKind, SpecImage, Step, StepKind, UnitAction, UnknownKeys};
+use crate::plan::{ChangeRecord, ImageStep, PlanKind, SpecImage, Step, StepAction, StepKind, UnknownKeys};
 use crate::swarm::{EditableFields, SpecField, UntouchedHash};
 use crate::time::Time;
 
@@ -40,7 +40,7 @@ pub struct ExternalDeploy {
 }
 
 impl ExternalDeploy {
-    /// Returns the unit that holds the observation in a record.
+    /// Returns the step that holds the observation in a record.
     pub(crate) fn unit(&self) -> Step {
         let image = SpecImage { image: self.places.image.clone(), digest: self.digest.clone() };
         let mut extra = UnknownKeys::new();
@@ -49,12 +49,12 @@ impl ExternalDeploy {
         }
         let kind = StepKind::Image(ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone()));
         let (member, hosts) = (self.member.clone(), self.node.clone());
-        Step { member, hosts, extra, ..Step::new(&self.service, UnitAction::None, kind) }
+        Step { member, hosts, extra, ..Step::new(&self.service, StepAction::None, kind) }
     }
 
-    fn read(record: &ChangeRecord, unit: &Step) -> Option<Self> {
-        let place = |key: &str| -> Option<SpecField> { serde_json::from_value(unit.extra.get(key)?.clone()).ok() };
-        let image = unit.image()?;
+    fn read(record: &ChangeRecord, step: &Step) -> Option<Self> {
+        let place = |key: &str| -> Option<SpecField> { serde_json::from_value(step.extra.get(key)?.clone()).ok() };
+        let image = step.image()?;
         let places = EditableFields {
             image: image.to.image.clone(),
             platforms: place("platforms")?,
@@ -64,9 +64,9 @@ impl ExternalDeploy {
         Some(Self {
             record: record.change.clone(),
             service_id: image.service.clone(),
-            service: unit.name.clone(),
-            member: unit.member.clone(),
-            node: unit.hosts.clone(),
+            service: step.name.clone(),
+            member: step.member.clone(),
+            node: step.hosts.clone(),
             places,
             digest: image.to.digest.clone(),
             rest: image.rest.clone(),
@@ -82,5 +82,5 @@ pub fn sightings(record: &ChangeRecord) -> Vec<ExternalDeploy> {
     if record.plan.kind != PlanKind::ExternalDeploy || record.v > VERSION {
         return Vec::new();
     }
-    record.plan.units.iter().filter_map(|unit| ExternalDeploy::read(record, unit)).collect()
+    record.plan.steps.iter().filter_map(|step| ExternalDeploy::read(record, step)).collect()
 }

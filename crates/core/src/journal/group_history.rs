@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::id::{ChangeId, ServiceId};
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, UnitState};
+use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, StepState};
 use crate::plan::ChangeRecord;
 use crate::time::Time;
 
@@ -39,7 +39,7 @@ impl ChangeEntry {
     }
 
     /// Returns the number of services that the change updates; before the record is read, the number of
-    /// units in the slot.
+    /// steps in the slot.
     pub fn units(&self) -> usize {
         self.record.as_ref().map_or(self.slot.labels.units.len(), |record| record.plan.active().count())
     }
@@ -71,9 +71,9 @@ impl ChangeEntry {
         matches!(self.slot.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
     }
 
-    /// Returns a unit's state; `Untouched` if the slot does not list the unit.
-    pub fn unit_state(&self, unit: usize) -> UnitState {
-        self.slot.labels.units.get(unit).copied().unwrap_or(UnitState::Untouched)
+    /// Returns a step's state; `Untouched` if the slot does not list the step.
+    pub fn step_state(&self, step: usize) -> StepState {
+        self.slot.labels.units.get(step).copied().unwrap_or(StepState::Untouched)
     }
 }
 

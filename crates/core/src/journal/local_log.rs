@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::id::{ChangeId, ServiceId};
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, UnitState, sightings as sightings_of};
+use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, StepState, sightings as sightings_of};
 use crate::plan::{ChangeRecord, Step};
 use crate::swarm::GroupKey;
 use crate::time::Time;
@@ -65,11 +65,11 @@ pub enum LoggedEventKind {
         /// The cause, for display.
         why: String,
     },
-    /// A unit changed its state.
+    /// A step changed its state.
     Unit {
-        /// The unit's index in the plan.
+        /// The step's index in the plan.
         unit: usize,
-        state: UnitState,
+        state: StepState,
     },
     /// A note for display.
     Note {
@@ -145,7 +145,7 @@ pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(Servic
             Some(LoggedEventKind::Seen { record }) => record,
             _ => continue,
         };
-        for of in record.plan.units.iter().filter_map(Step::service) {
+        for of in record.plan.steps.iter().filter_map(Step::service) {
             known.extend([of.from, of.to].map(|spec| (of.id.clone(), spec.image.clone())));
         }
     }
@@ -164,8 +164,8 @@ pub struct LoggedChange {
     pub claimed: Option<(u64, String)>,
     /// The cause of a refused claim, for display.
     pub refused: Option<String>,
-    /// The last known state of each unit, by its index in the plan.
-    pub units: BTreeMap<usize, UnitState>,
+    /// The last known state of each step, by its index in the plan.
+    pub units: BTreeMap<usize, StepState>,
     /// The outcome; `None` if the end was not logged on this machine.
     pub ended: Option<ChangeState>,
     /// All events of the change, in the order written.
@@ -256,7 +256,7 @@ mod tests {
             api: "1.45".into(),
             pins_before: None,
             pins_after: Some("image = \"pg:2\"\n".into()),
-            units: Vec::new(),
+            steps: Vec::new(),
             findings: Vec::new(),
             extra: v1::UnknownKeys::new(),
         };
@@ -273,7 +273,7 @@ mod tests {
             LoggedEventKind::Prepare { record: Box::new(record("c1")) },
             LoggedEventKind::Claimed { seq: 4, config: "cfg".into() },
             LoggedEventKind::Refused { why: "busy".into() },
-            LoggedEventKind::Unit { unit: 1, state: UnitState::RolledBack },
+            LoggedEventKind::Unit { unit: 1, state: StepState::RolledBack },
             LoggedEventKind::Note { text: "beat lost".into() },
             LoggedEventKind::End { state: ChangeState::RolledBackByUser },
             LoggedEventKind::Seen { record: Box::new(record("c1")) },
@@ -327,15 +327,15 @@ mod tests {
             prepare("here"),
             event("refused", LoggedEventKind::Refused { why: "group busy".into() }),
             event("here", LoggedEventKind::Claimed { seq: 4, config: "cfg".into() }),
-            event("here", LoggedEventKind::Unit { unit: 0, state: UnitState::Updating }),
-            event("here", LoggedEventKind::Unit { unit: 0, state: UnitState::Done }),
+            event("here", LoggedEventKind::Unit { unit: 0, state: StepState::Updating }),
+            event("here", LoggedEventKind::Unit { unit: 0, state: StepState::Done }),
             event("here", LoggedEventKind::End { state: ChangeState::Done }),
         ]);
         assert_eq!(changes["never"].standing(None), SlotPresence::NeverStarted);
         assert_eq!(changes["refused"].standing(None), SlotPresence::Refused);
         let here = &changes["here"];
         assert_eq!(here.standing(None), SlotPresence::HereOnly);
-        assert_eq!((here.units[&0], here.ended, here.events.len()), (UnitState::Done, Some(ChangeState::Done), 5));
+        assert_eq!((here.units[&0], here.ended, here.events.len()), (StepState::Done, Some(ChangeState::Done), 5));
         assert_eq!(here.claimed, Some((4, "cfg".into())));
         let slot = ChangeSlot::read("cfg", 9, None, "pinnace.s.0123.4", &BTreeMap::new()).unwrap();
         assert_eq!(changes["refused"].standing(Some(&slot)), SlotPresence::InSwarm);

@@ -59,9 +59,9 @@ pub fn short_id(change: &str) -> String {
     crate::sanitize::clean(change).chars().take(8).collect()
 }
 
-/// The state of a unit; a slot stores one letter per unit.
+/// The state of a step; a slot stores one letter per step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum UnitState {
+pub enum StepState {
     /// The initial state: the service was not touched.
     #[serde(rename = "-")]
     Untouched,
@@ -85,7 +85,7 @@ pub enum UnitState {
     Superseded,
 }
 
-impl UnitState {
+impl StepState {
     const ALL: [(Self, char, &'static str); 7] = [
         (Self::Untouched, '-', "untouched"),
         (Self::Updating, 'p', "updating"),
@@ -126,7 +126,7 @@ pub enum Direction {
 /// A POST that a slot announces before it is made, as `unit:index:direction`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct UpdateIntent {
-    /// The unit's index in the plan.
+    /// The step's index in the plan.
     pub unit: usize,
     /// The service's version index that the POST is made at.
     pub index: u64,
@@ -167,14 +167,14 @@ pub enum ChangeState {
     Running,
     /// Released unfinished; any manager may resume the change.
     Detached,
-    /// Every unit is at its target.
+    /// Every step is at its target.
     Done,
-    /// A unit failed, and no unit has the new spec.
+    /// A step failed, and no step has the new spec.
     Failed,
     /// Rolled back on an operator's order.
     #[serde(rename = "undone")]
     RolledBackByUser,
-    /// Partial: the change ended, and units have the new spec that should not have it, or not all units
+    /// Partial: the change ended, and steps have the new spec that should not have it, or not all steps
     /// have it.
     #[serde(rename = "left")]
     Partial,

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ChangeSlot, ChangeState, LOG, RECORD, SLOT, UnitState};
+use super::{ChangeSlot, ChangeState, LOG, RECORD, SLOT, StepState};
 use crate::id::ChangeId;
 use crate::plan::{ChangeRecord, PlanKind, Step, Target};
 use crate::time::Time;
@@ -180,9 +180,9 @@ impl<'a> StoreIndex<'a> {
             if unread || slot.is_foreign() || !slot.labels.state.is_terminal() {
                 stays.insert(*seq);
             }
-            let units = record.and_then(|(_, record)| *record).into_iter().flat_map(|record| &record.plan.units);
-            for (unit, letter) in units.zip(&slot.labels.units) {
-                if *letter == UnitState::Done && good.insert(unit.target()) {
+            let steps = record.and_then(|(_, record)| *record).into_iter().flat_map(|record| &record.plan.steps);
+            for (step, letter) in steps.zip(&slot.labels.units) {
+                if *letter == StepState::Done && good.insert(step.target()) {
                     stays.insert(*seq);
                 }
             }
@@ -224,7 +224,7 @@ impl<'a> StoreIndex<'a> {
             let mut bytes = 0;
             // Ids start with the time, so they sort by age.
             for (change, record) in records.iter().rev() {
-                let services = record.plan.units.iter().map(Step::target);
+                let services = record.plan.steps.iter().map(Step::target);
                 let fresh = services.filter(|service| known.insert(*service)).count();
                 let chain = self.chain(None, change);
                 bytes += chain.bytes;

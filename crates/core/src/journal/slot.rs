@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, UnitState, UpdateIntent, VERSION};
+use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, UpdateIntent, VERSION};
 use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
 use crate::sanitize::clean;
@@ -43,8 +43,8 @@ pub struct SlotContent {
     /// The heartbeat: a counter of the owner's writes.
     pub beat: u64,
     pub state: ChangeState,
-    /// The state of each unit, in the plan's order.
-    pub units: Vec<UnitState>,
+    /// The state of each step, in the plan's order.
+    pub units: Vec<StepState>,
     /// The POST that is about to be made, or in doubt.
     pub post: Option<UpdateIntent>,
     /// The operator: user, sudo, ssh origin, host.
@@ -71,7 +71,7 @@ impl SlotContent {
     /// Returns the labels of the config, as they are stored.
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
-        let units: String = self.units.iter().map(|unit| unit.letter()).collect();
+        let steps: String = self.units.iter().map(|step| step.letter()).collect();
         let pairs = [
             (LABEL_V, v.to_string()),
             (LABEL_GROUP, group_hash.to_owned()),
@@ -80,7 +80,7 @@ impl SlotContent {
             ("pinnace.owner", self.owner.clone()),
             ("pinnace.beat", self.beat.to_string()),
             ("pinnace.state", self.state.as_str().to_owned()),
-            ("pinnace.units", units),
+            ("pinnace.units", steps),
             ("pinnace.post", self.post.map(|post| post.to_string()).unwrap_or_default()),
             ("pinnace.by", self.by.clone()),
             ("pinnace.why", self.why.clone()),
@@ -139,7 +139,7 @@ impl ChangeSlot {
             state: ChangeState::from_word(&take("pinnace.state")).unwrap_or(ChangeState::Running),
             units: take("pinnace.units")
                 .chars()
-                .map(|c| UnitState::from_letter(c).unwrap_or(UnitState::Untouched))
+                .map(|c| StepState::from_letter(c).unwrap_or(StepState::Untouched))
                 .collect(),
             post: UpdateIntent::parse(&take("pinnace.post")),
             by: take("pinnace.by"),
@@ -168,9 +168,9 @@ impl ChangeSlot {
         !(FIRST_VERSION..=VERSION).contains(&self.v)
     }
 
-    /// Returns whether nothing was ever posted for the change: no unit is touched and no POST is announced.
+    /// Returns whether nothing was ever posted for the change: no step is touched and no POST is announced.
     pub fn is_unbegun(&self) -> bool {
-        self.labels.post.is_none() && self.labels.units.iter().all(|unit| *unit == UnitState::Untouched)
+        self.labels.post.is_none() && self.labels.units.iter().all(|step| *step == StepState::Untouched)
     }
 
     /// Returns whether a record is that of this change: its plan names the same group, and the number before this one.

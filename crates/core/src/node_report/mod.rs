@@ -188,9 +188,9 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
 fn drained_tasks<'a>(world: &'a World, node: &Node) -> impl Iterator<Item = &'a TaskForecast> {
     let id = node.id.clone();
     let is_drain =
-        move |unit: &&Step| unit.target() == Target::Node(&id) && unit.node_action() == Some(NodeAction::Drain);
+        move |step: &&Step| step.target() == Target::Node(&id) && step.node_action() == Some(NodeAction::Drain);
     let mut records = world.history(&GroupKey::nodes()).newest_first().filter_map(|entry| entry.record.as_ref());
-    let drain = records.find_map(|record| record.plan.units.iter().find(is_drain.clone()));
+    let drain = records.find_map(|record| record.plan.steps.iter().find(is_drain.clone()));
     drain.into_iter().flat_map(Step::forecast).filter(|task| task.has_to_move())
 }
 

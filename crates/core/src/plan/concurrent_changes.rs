@@ -24,19 +24,19 @@ pub struct Interference {
 }
 
 impl Interference {
-    /// Returns the interference of another group's change with the units of a plan; `None` if it has ended, or touches none
+    /// Returns the interference of another group's change with the steps of a plan; `None` if it has ended, or touches none
     /// of their tasks. Without its record, it may touch them all.
     pub fn of_change(
-        (group, units): (&GroupKey, &[Step]),
+        (group, steps): (&GroupKey, &[Step]),
         slot: &ChangeSlot,
         record: Option<&ChangeRecord>,
     ) -> Option<Self> {
         let is_shared = match record {
-            Some(record) => !services(units).is_disjoint(&services(&record.plan.units)),
+            Some(record) => !services(steps).is_disjoint(&services(&record.plan.steps)),
             None if group.kind == GroupKind::Nodes => {
-                units.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
+                steps.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
             }
-            None => !units.is_empty(),
+            None => !steps.is_empty(),
         };
         (may_touch(group, slot) && is_shared).then(|| Self::new(slot))
     }
@@ -54,8 +54,8 @@ impl Interference {
         }
     }
 
-    /// Returns an interference for each host of a unit's tasks that runs none now: it was drained, is down or left the swarm.
-    pub fn of_nodes(unit: &Step, nodes: &[Node]) -> Vec<Self> {
+    /// Returns an interference for each host of a step's tasks that runs none now: it was drained, is down or left the swarm.
+    pub fn of_nodes(step: &Step, nodes: &[Node]) -> Vec<Self> {
         let of_host = |host: &str| {
             let why = match nodes.iter().find(|node| node.hostname == host) {
                 None => "it left the swarm".to_owned(),
@@ -65,10 +65,10 @@ impl Interference {
             };
             Some(Self {
                 name: format!("{} no longer runs tasks", clean(host)),
-                rest: format!("of {}: {why}", clean(&unit.name)),
+                rest: format!("of {}: {why}", clean(&step.name)),
             })
         };
-        unit.hosts.split(',').filter(|host| !host.is_empty()).filter_map(of_host).collect()
+        step.hosts.split(',').filter(|host| !host.is_empty()).filter_map(of_host).collect()
     }
 
     /// Returns whether a text that the operator has seen names it.
@@ -90,15 +90,15 @@ pub fn may_touch(group: &GroupKey, slot: &ChangeSlot) -> bool {
     !slot.labels.state.is_terminal() && !is_released && is_of_nodes != (group.kind == GroupKind::Nodes)
 }
 
-/// Returns the ids of the services whose tasks some units replace, stop or start.
-fn services(units: &[Step]) -> BTreeSet<&ServiceId> {
-    units.iter().filter(|unit| unit.action.is_active()).flat_map(Step::touched).collect()
+/// Returns the ids of the services whose tasks some steps replace, stop or start.
+fn services(steps: &[Step]) -> BTreeSet<&ServiceId> {
+    steps.iter().filter(|step| step.action.is_active()).flat_map(Step::touched).collect()
 }
 
 impl Planner<'_> {
     /// Warns of unfinished changes of other groups that touch the same tasks.
     pub(super) fn concurrent_changes(&mut self) {
-        if services(&self.units).is_empty() {
+        if services(&self.steps).is_empty() {
             return;
         }
         for history in self.world.histories() {
@@ -107,7 +107,7 @@ impl Planner<'_> {
                 self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
                 continue;
             }
-            let found = Interference::of_change((self.group, &self.units), &entry.slot, entry.record.as_ref());
+            let found = Interference::of_change((self.group, &self.steps), &entry.slot, entry.record.as_ref());
             self.findings.extend(found.map(|found| {
                 let hint = format!(
                     "wait for its end, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
@@ -123,7 +123,7 @@ impl Planner<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::{ChangeState, SlotContent, UnitState, slot_name};
+    use crate::journal::{ChangeState, SlotContent, StepState, slot_name};
     use crate::plan::{Goal, NodeAction, Plan, PlanDraft, PlanOptions, ReplicaTarget};
     use crate::sample;
     use crate::swarm::{Availability, ServiceMode, TaskState};
@@ -163,7 +163,7 @@ mod tests {
             owner: owner.to_owned(),
             beat: 0,
             state,
-            units: vec![UnitState::Untouched; plan.units.len()],
+            units: vec![StepState::Untouched; plan.steps.len()],
             post: None,
             by: "ann".into(),
             why: String::new(),
@@ -204,7 +204,7 @@ mod tests {
             let draft = planned(&world, &goal);
             assert_eq!(draft.wants, [].into(), "{context}");
             let finding = draft.plan.findings.iter().find(|finding| finding.is(Code::ConcurrentChange));
-            let found = Interference::of_change((goal.group(), &draft.plan.units), &slot, Some(&record));
+            let found = Interference::of_change((goal.group(), &draft.plan.steps), &slot, Some(&record));
             assert_eq!((finding.is_some(), found.is_some()), (is_shared, is_shared), "{context}");
             if let (Some(finding), Some(found)) = (finding, found) {
                 assert!(found.is_named_in(&finding.message), "{}", finding.message);
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn a_node_that_left_is_named_with_the_reason() {
-        let unit = planned(&world(), &scale("web", 2)).plan.units.remove(0);
+        let unit = planned(&world(), &scale("web", 2)).plan.steps.remove(0);
         let nodes = |name: &str, change: fn(&mut Node)| {
             let mut nodes = ["a", "b", "c"].map(sample::node).to_vec();
             change(nodes.iter_mut().find(|node| node.hostname == name).unwrap());

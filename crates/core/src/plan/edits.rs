@@ -21,7 +21,7 @@ pub struct SpecEdit {
     /// The value after; `None` if the field is removed.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub after: Option<Value>,
-    /// Set if the field keeps its new value when the unit is rolled back.
+    /// Set if the field keeps its new value when the step is rolled back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
 }

@@ -3,7 +3,7 @@
 use super::steps::node::task_forecast::risks;
 use crate::finding::Severity;
 use crate::image::{digest_of, short};
-use crate::plan::{Plan, PlanKind, Step, TaskFate, TaskForecast, UnitAction, Values, identity};
+use crate::plan::{Plan, PlanKind, Step, StepAction, TaskFate, TaskForecast, Values, identity};
 use crate::sanitize::clean;
 use crate::world::World;
 
@@ -11,7 +11,7 @@ use crate::world::World;
 /// equal.
 pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     if old.id == new.id || id_as_update(old).is_some_and(|id| id == new.id) {
-        return old.units.iter().zip(&new.units).find_map(|(unit, now)| also_stopped(unit, now));
+        return old.steps.iter().zip(&new.steps).find_map(|(step, now)| also_stopped(step, now));
     }
     if old.parent != new.parent {
         let newest = world.history(&new.group).newest();
@@ -19,56 +19,56 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
             format!("change {} by {} is newer than the plan", entry.slot.seq, clean(&entry.slot.labels.by))
         }));
     }
-    for unit in &old.units {
-        // A node can have two units, which differ in their edits.
-        let is_same = |other: &&Step| other.target() == unit.target();
-        let exact = new.units.iter().filter(is_same).find(|other| other.edits() == unit.edits());
-        let Some(now) = exact.or_else(|| new.units.iter().find(is_same)) else {
-            let there = world.object(unit.target()).is_some();
+    for step in &old.steps {
+        // A node can have two steps, which differ in their edits.
+        let is_same = |other: &&Step| other.target() == step.target();
+        let exact = new.steps.iter().filter(is_same).find(|other| other.edits() == step.edits());
+        let Some(now) = exact.or_else(|| new.steps.iter().find(is_same)) else {
+            let there = world.object(step.target()).is_some();
             let what = if there { "needs no change any more" } else { "no longer exists" };
-            return Some(format!("{} {what}", clean(&unit.name)));
+            return Some(format!("{} {what}", clean(&step.name)));
         };
-        if let Some(what) = of_unit(unit, now, new) {
+        if let Some(what) = of_unit(step, now, new) {
             return Some(what);
         }
     }
-    if new.units.len() > old.units.len() {
+    if new.steps.len() > old.steps.len() {
         return Some("the plan affects more services now".to_owned());
     }
     let same = old.pins_before == new.pins_before;
     Some(if same { "the plan changed".to_owned() } else { "the pins in force changed".to_owned() })
 }
 
-/// Returns the id that a saved edit of pins or redeploy has if its units are called updates; `None` if they all are. Such a
-/// file can call a unit a rollback because its image ran before, and does the same.
+/// Returns the id that a saved edit of pins or redeploy has if its steps are called updates; `None` if they all are. Such a
+/// file can call a step a rollback because its image ran before, and does the same.
 fn id_as_update(plan: &Plan) -> Option<String> {
-    let is_misnamed = |unit: &Step| unit.action == UnitAction::Rollback;
-    if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.units.iter().any(is_misnamed) {
+    let is_misnamed = |step: &Step| step.action == StepAction::Rollback;
+    if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.steps.iter().any(is_misnamed) {
         return None;
     }
     let mut plan = plan.clone();
-    plan.units.iter_mut().filter(|unit| is_misnamed(unit)).for_each(|unit| unit.action = UnitAction::Update);
+    plan.steps.iter_mut().filter(|step| is_misnamed(step)).for_each(|step| step.action = StepAction::Update);
     Some(identity(&plan))
 }
 
 /// Names a service that a drain would stop now and that the plan does not name. Its tasks may only move, which is no part of the
 /// plan's id: those of a service that is named come and go.
-fn also_stopped(unit: &Step, now: &Step) -> Option<String> {
-    let is_named = |task: &TaskForecast| unit.forecast().iter().any(|known| known.service_id == task.service_id);
+fn also_stopped(step: &Step, now: &Step) -> Option<String> {
+    let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
     let stops = |task: &&TaskForecast| task.fate != TaskFate::Stays && !task.was_failing;
     let task = now.forecast().iter().filter(stops).find(|task| !is_named(task))?;
-    Some(format!("a drain of {} would also stop {} now", clean(&unit.name), clean(&task.service)))
+    Some(format!("a drain of {} would also stop {} now", clean(&step.name), clean(&task.service)))
 }
 
-fn of_unit(unit: &Step, now: &Step, new: &Plan) -> Option<String> {
-    let name = clean(&unit.name);
-    let services = unit.service().zip(now.service());
+fn of_unit(step: &Step, now: &Step, new: &Plan) -> Option<String> {
+    let name = clean(&step.name);
+    let services = step.service().zip(now.service());
     if let Some((_, now)) = services.filter(|(then, now)| then.from != now.from) {
         return Some(format!("{name} runs {} now", clean(&short(&now.from.image))));
     }
-    if now.action == UnitAction::Blocked && unit.action != UnitAction::Blocked {
+    if now.action == StepAction::Blocked && step.action != StepAction::Blocked {
         let mut errors = new.findings.iter().filter(|finding| finding.severity == Severity::Error);
-        let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&unit.name));
+        let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&step.name));
         let cause = cause.map(|finding| format!(": {}", clean(&finding.message))).unwrap_or_default();
         return Some(format!("{name} is blocked now{cause}"));
     }
@@ -76,23 +76,23 @@ fn of_unit(unit: &Step, now: &Step, new: &Plan) -> Option<String> {
         let to = digest_of(&now.to.image).map_or_else(|| now.to.image.clone(), |d| format!("@{}", d.short()));
         return Some(format!("the target of {name} is {} now", clean(&to)));
     }
-    if let (Some(Values { from: then, .. }), Some(Values { from: has, .. })) = (unit.plain_values(), now.plain_values())
+    if let (Some(Values { from: then, .. }), Some(Values { from: has, .. })) = (step.plain_values(), now.plain_values())
         && then != has
     {
         return Some(format!("{name} has {has} now, not {then}"));
     }
-    if now.spec() != unit.spec() {
+    if now.spec() != step.spec() {
         return Some(format!("another client edited {name}"));
     }
-    if let Some(what) = also_stopped(unit, now) {
+    if let Some(what) = also_stopped(step, now) {
         return Some(what);
     }
-    if risks(now.forecast()) != risks(unit.forecast()) {
+    if risks(now.forecast()) != risks(step.forecast()) {
         return Some(format!("a drain of {name} would do something else to its tasks now"));
     }
-    if now.image().map(|image| image.credentials) != unit.image().map(|image| image.credentials) {
+    if now.image().map(|image| image.credentials) != step.image().map(|image| image.credentials) {
         return Some(format!("the credentials for {name} changed"));
     }
-    let (before, now) = (unit.action, now.action);
+    let (before, now) = (step.action, now.action);
     (now != before).then(|| format!("{name} needs “{}” now, not “{}”", now.label(), before.label()))
 }

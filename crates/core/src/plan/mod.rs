@@ -37,6 +37,6 @@ pub use steps::scale::judge::assess_scale;
 pub use steps::scale::planning::forbids_scaling;
 pub use steps::scale::{Replicas, ScaleStep, counted as counted_replicas};
 pub use steps::{
-    CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind, StepService,
-    Target, TaskImpact, TaskWords, UnitAction, UnknownKeys, Values,
+    CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction, StepKind,
+    StepService, Target, TaskImpact, TaskWords, UnknownKeys, Values,
 };

@@ -8,7 +8,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::steps::image::ImageStep;
-use super::steps::{Inverse, Step, Target, UnitAction, UnknownKeys};
+use super::steps::{Inverse, Step, StepAction, Target, UnknownKeys};
 use super::stored::Unit;
 use crate::finding::{Code, Finding, Severity};
 use crate::id::{ChangeId, ServiceId};
@@ -88,7 +88,8 @@ pub struct Plan {
     #[serde(default)]
     pub pins_after: Option<String>,
     /// The steps, in the order in which they are taken.
-    pub units: Vec<Step>,
+    #[serde(rename = "units")]
+    pub steps: Vec<Step>,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
@@ -107,9 +108,9 @@ pub struct PlacedImageStep<'a> {
 }
 
 impl Plan {
-    /// Returns the units that post an update, with their index in the plan.
+    /// Returns the steps that post an update, with their index in the plan.
     pub fn active(&self) -> impl Iterator<Item = (usize, &Step)> {
-        self.units.iter().enumerate().filter(|(_, unit)| unit.action.is_active())
+        self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
     }
 
     /// Returns whether the plan has a finding with this code about a service.
@@ -124,13 +125,13 @@ impl Plan {
 
     /// Returns whether the plan itself takes something back: if it fails, nothing is put back automatically.
     pub fn is_rollback(&self) -> bool {
-        let goes_back = || self.active().all(|(_, unit)| unit.action == UnitAction::Rollback);
+        let goes_back = || self.active().all(|(_, step)| step.action == StepAction::Rollback);
         self.kind == PlanKind::Rollback || (self.kind == PlanKind::Scale && goes_back())
     }
 
     /// Returns the steps about images, also those that change nothing.
     pub fn image_steps(&self) -> impl Iterator<Item = PlacedImageStep<'_>> {
-        self.units.iter().enumerate().filter_map(|(at, step)| Some(PlacedImageStep { at, step, image: step.image()? }))
+        self.steps.iter().enumerate().filter_map(|(at, step)| Some(PlacedImageStep { at, step, image: step.image()? }))
     }
 
     /// Returns the steps about images that are taken.
@@ -152,8 +153,8 @@ impl Plan {
     /// called so.
     pub fn action_label(&self, step: &Step) -> &'static str {
         match (self.kind, step.action) {
-            (PlanKind::Redeploy, UnitAction::Rollback | UnitAction::Update) if step.image().is_some() => "redeploy",
-            (PlanKind::Pin, UnitAction::Rollback) => UnitAction::Update.label(),
+            (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => "redeploy",
+            (PlanKind::Pin, StepAction::Rollback) => StepAction::Update.label(),
             _ => step.label(),
         }
     }
@@ -163,7 +164,7 @@ impl Plan {
         let has = |is: fn(&Step) -> bool| self.active().any(|(_, step)| is(step));
         match self.kind {
             PlanKind::Rollback if has(Step::undoes_rollback) => "undo rollback, to ",
-            PlanKind::Rollback if has(|step| step.action == UnitAction::Rollback) => "rollback to ",
+            PlanKind::Rollback if has(|step| step.action == StepAction::Rollback) => "rollback to ",
             PlanKind::Rollback => "update to ",
             PlanKind::Redeploy => "redeploy ",
             PlanKind::Pin | PlanKind::ExternalDeploy | PlanKind::Scale | PlanKind::Nodes => "",
@@ -172,13 +173,13 @@ impl Plan {
 
     /// Returns whether the plan has a step from which there is no way back.
     pub fn is_irreversible(&self) -> bool {
-        self.units.iter().any(|step| step.inverse() == Inverse::Impossible)
+        self.steps.iter().any(|step| step.inverse() == Inverse::Impossible)
     }
 
     /// Returns whether this plan gives each target back what another one replaced.
     pub fn takes_back(&self, other: &Self) -> bool {
         let turned = other.net_edits().into_iter().map(|(key, [before, after])| (key, [after, before])).collect();
-        !self.units.is_empty() && self.net_edits() == turned
+        !self.steps.is_empty() && self.net_edits() == turned
     }
 
     /// Returns the values of each edited field before and after the whole plan.
@@ -195,11 +196,11 @@ impl Plan {
     /// reason. Undoing a rollback does not: it brings back what an operator got rid of.
     pub(crate) fn returns_to_what_ran(&self) -> bool {
         self.kind == PlanKind::Rollback
-            && !self.active().any(|(_, unit)| unit.undoes_rollback())
+            && !self.active().any(|(_, step)| step.undoes_rollback())
             && self.findings.iter().all(|finding| finding.severity == Severity::Info)
     }
 
-    /// Returns the units that roll back to an image that no registry confirms.
+    /// Returns the steps that roll back to an image that no registry confirms.
     pub fn unchecked(&self) -> impl Iterator<Item = &ImageStep> {
         self.image_updates().map(|placed| placed.image).filter(|image| image.unchecked.is_some())
     }
@@ -217,7 +218,7 @@ impl Plan {
 /// Returns the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is
 /// done, and over nothing that only ages.
 pub fn identity(plan: &Plan) -> String {
-    let steps: Vec<Value> = plan.units.iter().map(|step| Unit::from(step).identity()).collect();
+    let steps: Vec<Value> = plan.steps.iter().map(|step| Unit::from(step).identity()).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
 }

@@ -23,7 +23,7 @@ impl Planner<'_> {
             if is_about_sharing && finding.services.iter().any(is_certain) {
                 continue;
             }
-            if self.manner.allow.contains(code.name()) {
+            if self.options.allow.contains(code.name()) {
                 (finding.severity, finding.guess) = (Severity::Warning, Some(Guess::Allowed));
                 "you allowed this; the reason of the change records it".clone_into(&mut finding.hint);
             } else {

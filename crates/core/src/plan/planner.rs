@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, UnitAction, identity};
+use super::{ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::{data_step, removed_secrets};
 use crate::finding::{Code, Finding, Severity, gathered};
@@ -40,7 +40,7 @@ pub fn plural(count: usize, noun: &str) -> String {
 impl Plan {
     /// Returns whether the plan changes neither a service nor the pins.
     pub fn has_nothing_to_do(&self) -> bool {
-        self.units.iter().all(|unit| unit.action == UnitAction::None) && !self.changes_pins()
+        self.steps.iter().all(|step| step.action == StepAction::None) && !self.changes_pins()
     }
 
     /// Returns whether the plan changes the pins in force.
@@ -52,8 +52,8 @@ impl Plan {
 
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
-pub fn plan(goal: &Goal, manner: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
-    let mut work = Planner::new((goal, manner), world, facts, now);
+pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
+    let mut work = Planner::new((goal, options), world, facts, now);
     match goal {
         Goal::Pins { text, set, .. } => work.pins(text, set),
         Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => work.nodes_back(to.as_ref()),
@@ -69,13 +69,13 @@ pub fn plan(goal: &Goal, manner: &PlanOptions, world: &World, facts: &Facts, now
 /// The planner's state while it makes a plan.
 pub(super) struct Planner<'a> {
     pub(super) group: &'a GroupKey,
-    pub(super) manner: &'a PlanOptions,
+    pub(super) options: &'a PlanOptions,
     pub(super) world: &'a World,
     pub(super) facts: &'a Facts,
     /// The current time, for displayed ages only.
     pub(super) now: Time,
     pub(super) kind: PlanKind,
-    pub(super) units: Vec<Step>,
+    pub(super) steps: Vec<Step>,
     pub(super) findings: Vec<Finding>,
     pub(super) wants: BTreeSet<FactQuery>,
     pub(super) pins_before: Option<String>,
@@ -83,7 +83,7 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new((goal, manner): (&'a Goal, &'a PlanOptions), world: &'a World, facts: &'a Facts, now: Time) -> Self {
+    fn new((goal, options): (&'a Goal, &'a PlanOptions), world: &'a World, facts: &'a Facts, now: Time) -> Self {
         let kind = match goal {
             _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
             Goal::Pins { .. } | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
@@ -95,12 +95,12 @@ impl<'a> Planner<'a> {
         let group = goal.group();
         let mut work = Self {
             group,
-            manner,
+            options,
             world,
             facts,
             now,
             kind,
-            units: Vec::new(),
+            steps: Vec::new(),
             findings: Vec::new(),
             wants: BTreeSet::new(),
             pins_before: None,
@@ -224,7 +224,7 @@ impl<'a> Planner<'a> {
         self.busy();
         self.concurrent_changes();
         let loads = self.world.loads();
-        for at in 0..self.units.len() {
+        for at in 0..self.steps.len() {
             self.place_findings(at, &loads);
         }
         self.check_units();
@@ -235,7 +235,7 @@ impl<'a> Planner<'a> {
         self.note_delays();
         self.note_members();
         if self.wants.is_empty()
-            && self.units.iter().all(|unit| unit.action == UnitAction::None)
+            && self.steps.iter().all(|step| step.action == StepAction::None)
             && self.pins_after == self.pins_before
             && self.findings.is_empty()
         {
@@ -258,7 +258,7 @@ impl<'a> Planner<'a> {
             api: self.world.engine.api.clone(),
             pins_before: self.pins_before,
             pins_after: self.pins_after,
-            units: self.units,
+            steps: self.steps,
             findings: self.findings,
             extra: serde_json::Map::new(),
         };
@@ -292,29 +292,29 @@ impl<'a> Planner<'a> {
         self.findings.push(
             Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message)
                 .hint(hint)
-                .on(self.units.iter().map(|unit| unit.name.clone())),
+                .on(self.steps.iter().map(|step| step.name.clone())),
         );
     }
 
-    /// Blocks the units of the services that an error names; an error that names no service blocks all
-    /// units.
+    /// Blocks the steps of the services that an error names; an error that names no service blocks all
+    /// steps.
     fn block(&mut self) {
         let errors = || self.findings.iter().filter(|finding| finding.severity == Severity::Error);
         let blocks_all = errors().any(|finding| finding.services.is_empty());
         let blocked: BTreeSet<&String> = errors().flat_map(|finding| &finding.services).collect();
-        for unit in self.units.iter_mut().filter(|unit| unit.action.is_active()) {
-            if blocks_all || blocked.contains(&unit.name) {
-                unit.action = UnitAction::Blocked;
+        for step in self.steps.iter_mut().filter(|step| step.action.is_active()) {
+            if blocks_all || blocked.contains(&step.name) {
+                step.action = StepAction::Blocked;
             }
         }
     }
 
-    /// Adds the findings and the queries of these checks for each unit of a service.
+    /// Adds the findings and the queries of these checks for each step of a service.
     pub(super) fn check_units(&mut self) {
         let (group, world, facts) = (self.group, self.world, self.facts);
         let pins = Self::doc(self.pins_after.as_ref());
-        for unit in self.units.iter().filter(|unit| unit.action != UnitAction::None) {
-            let Some(service) = unit.service().and_then(|of| world.services.get(of.id)) else { continue };
+        for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
+            let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
             let mut wants: Vec<_> = removed_secrets::queries(service).collect();
             if let Some(missing) = removed_secrets::check(service, world, facts) {
                 // No plan is the way out of this paused rollout.
@@ -323,10 +323,10 @@ impl<'a> Planner<'a> {
             }
             // The images of edited pins are checked with their document.
             let open =
-                unit.image().filter(|image| self.kind != PlanKind::Pin && !same(&image.to.image, service.image()));
+                step.image().filter(|image| self.kind != PlanKind::Pin && !same(&image.to.image, service.image()));
             if let Some(target) = open.and_then(|image| ImageRef::parse(&image.to.image).ok()) {
                 let image = as_looked_up(target, facts);
-                let goes_back = self.kind == PlanKind::Rollback && unit.action == UnitAction::Rollback;
+                let goes_back = self.kind == PlanKind::Rollback && step.action == StepAction::Rollback;
                 let by = if goes_back { ImageCheckReason::Back } else { ImageCheckReason::Pin(&pins) };
                 let case = ImageCheckInput { group, services: vec![service], world, facts, image: &image, by };
                 self.findings.extend(case.each(|service| data_step::check(&case, service)));
@@ -368,7 +368,7 @@ mod tests {
 
     use crate::history::{CandidateSource, TargetSearch, way_back};
     use crate::image::{Digest, Platform};
-    use crate::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState};
+    use crate::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
     use crate::plan::ChangeRecord;
     use crate::plan::*;
     use crate::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
@@ -451,8 +451,8 @@ mod tests {
         Goal::Back { group: group(), scope, to: None }
     }
 
-    fn actions(plan: &Plan) -> Vec<(&str, UnitAction)> {
-        plan.units.iter().map(|unit| (unit.name.as_str(), unit.action)).collect()
+    fn actions(plan: &Plan) -> Vec<(&str, StepAction)> {
+        plan.steps.iter().map(|unit| (unit.name.as_str(), unit.action)).collect()
     }
 
     fn codes(plan: &Plan) -> Vec<&str> {
@@ -461,7 +461,7 @@ mod tests {
 
     /// Applies a plan to the world, as the executor and the engine would.
     fn carry_out(world: &mut World, plan: &Plan, state: ChangeState, letters: &str) {
-        let units: Vec<_> = letters.chars().map(|letter| UnitState::from_letter(letter).unwrap()).collect();
+        let units: Vec<_> = letters.chars().map(|letter| StepState::from_letter(letter).unwrap()).collect();
         let seq = plan.parent + 1;
         let change = format!("change-{seq}");
         let labels = SlotContent {
@@ -493,8 +493,8 @@ mod tests {
         let record =
             ChangeRecord { v: 1, change: change.clone().into(), plan: plan.clone(), extra: serde_json::Map::new() };
         world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
-        for (unit, state) in plan.units.iter().zip(units) {
-            if !matches!(state, UnitState::Done | UnitState::Failed) || unit.edits().is_empty() {
+        for (unit, state) in plan.steps.iter().zip(units) {
+            if !matches!(state, StepState::Done | StepState::Failed) || unit.edits().is_empty() {
                 continue;
             }
             let mut service = world.services[&unit.image().unwrap().service].clone();
@@ -514,7 +514,7 @@ mod tests {
             [String::new(), pins::template(&world, &group()), "# only words\n# postgres_version = \"17.9\"\n".into()]
         {
             let draft = plan(&pin(&text), &world, &Facts::default(), sample::NOW);
-            assert!(draft.plan.has_nothing_to_do() && draft.wants.is_empty() && draft.plan.units.is_empty(), "{text}");
+            assert!(draft.plan.has_nothing_to_do() && draft.wants.is_empty() && draft.plan.steps.is_empty(), "{text}");
             assert_eq!(codes(&draft.plan), ["nothing-to-do"]);
         }
     }
@@ -534,8 +534,8 @@ mod tests {
         );
         let draft = plan(&goal, &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
         assert!(draft.wants.is_empty());
-        assert_eq!(actions(&draft.plan), [("pg-n1-a", UnitAction::Update), ("pg-n1-b", UnitAction::Update)]);
-        let unit = &draft.plan.units[0];
+        assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Update), ("pg-n1-b", StepAction::Update)]);
+        let unit = &draft.plan.steps[0];
         assert_eq!(unit.image().unwrap().to.image, format!("r.io/pg:2@{}", digest("2")));
         assert_eq!(
             (unit.image().unwrap().from.digest.clone(), unit.image().unwrap().to.digest.clone(), unit.hosts.as_str()),
@@ -600,7 +600,7 @@ mod tests {
         let draft = plan(&goal, &world, &facts, sample::NOW);
         assert_eq!(
             actions(&draft.plan),
-            [("pg-n1-a", UnitAction::Blocked), ("pg-n1-b", UnitAction::Blocked), ("pg-n2-c", UnitAction::Update)]
+            [("pg-n1-a", StepAction::Blocked), ("pg-n1-b", StepAction::Blocked), ("pg-n2-c", StepAction::Update)]
         );
         assert_eq!(codes(&draft.plan), ["image-not-found", "will-be-overwritten"]);
         assert_eq!(draft.plan.findings[0].subject, "n1 on a, b");
@@ -615,7 +615,7 @@ mod tests {
         let draft = plan(&pin("image = \"r.io/pg:2\"\n"), &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
         assert_eq!(
             actions(&draft.plan),
-            [("pg-n1-a", UnitAction::Blocked), ("pg-n1-b", UnitAction::Update), ("pg-n2-c", UnitAction::Update)]
+            [("pg-n1-a", StepAction::Blocked), ("pg-n1-b", StepAction::Update), ("pg-n2-c", StepAction::Update)]
         );
         assert!(codes(&draft.plan).contains(&"node-not-ready"));
     }
@@ -624,7 +624,7 @@ mod tests {
     fn pinning_the_running_tag_changes_no_service() {
         let world = world();
         let draft = plan(&pin(&format!("image = \"{OLD}\"\n")), &world, &facts(&[(OLD, "1")]), sample::NOW);
-        assert!(draft.plan.units.iter().all(|unit| unit.action == UnitAction::None));
+        assert!(draft.plan.steps.iter().all(|unit| unit.action == StepAction::None));
         assert!(draft.plan.changes_pins() && !draft.plan.has_nothing_to_do(), "the pins change all the same");
         assert!(codes(&draft.plan).contains(&"runs-by-tag"));
     }
@@ -636,10 +636,10 @@ mod tests {
         let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &forward, ChangeState::Done, "dd");
         let draft = plan(&back(Scope::Group), &world, &facts, sample::NOW);
-        assert_eq!(actions(&draft.plan), [("pg-n1-a", UnitAction::Rollback), ("pg-n1-b", UnitAction::Rollback)]);
-        assert_eq!(draft.plan.units[0].image().unwrap().to.image, OLD, "the bare tag, as it was");
+        assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Rollback), ("pg-n1-b", StepAction::Rollback)]);
+        assert_eq!(draft.plan.steps[0].image().unwrap().to.image, OLD, "the bare tag, as it was");
         assert_eq!(draft.plan.pins_after, None, "the document before it");
-        for (unit, before) in draft.plan.units.iter().zip(&forward.units) {
+        for (unit, before) in draft.plan.steps.iter().zip(&forward.steps) {
             let reversed: Vec<_> = before.edits().iter().map(|edit| (&edit.path, &edit.after, &edit.before)).collect();
             assert_eq!(
                 unit.edits().iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
@@ -659,7 +659,7 @@ mod tests {
         let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &forward, ChangeState::Done, "dd");
         let draft = plan(&back(Scope::Service("pg-n1-b".into())), &world, &facts, sample::NOW);
-        assert_eq!(actions(&draft.plan), [("pg-n1-b", UnitAction::Rollback)]);
+        assert_eq!(actions(&draft.plan), [("pg-n1-b", StepAction::Rollback)]);
         let doc = pins::read(draft.plan.pins_after.as_deref().unwrap());
         let effective =
             |name: &str| doc.effective(&group(), world.service_named(name).unwrap()).map(|(_, image)| image);
@@ -737,7 +737,7 @@ mod tests {
         let second = plan(&pin("[node.n2]\nimage = \"r.io/pg:3\"\n"), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &second, ChangeState::Failed, "U");
         let draft = plan(&back(Scope::Member("n2".into())), &world, &facts, sample::NOW);
-        assert_eq!(draft.plan.units[0].image().unwrap().to.image, OLD);
+        assert_eq!(draft.plan.steps[0].image().unwrap().to.image, OLD);
     }
 
     #[test]
@@ -747,7 +747,7 @@ mod tests {
         let forward = plan(&pin("[node.n1]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW).plan;
         carry_out(&mut world, &forward, ChangeState::Running, "p-");
         let draft = plan(&pin("[node.n2]\nimage = \"r.io/pg:2\"\n"), &world, &facts, sample::NOW);
-        assert_eq!(actions(&draft.plan), [("pg-n2-c", UnitAction::Blocked)]);
+        assert_eq!(actions(&draft.plan), [("pg-n2-c", StepAction::Blocked)]);
         assert!(codes(&draft.plan).contains(&"change-unfinished"));
     }
 
@@ -755,12 +755,12 @@ mod tests {
     use crate::plan::CredentialOrigin;
     use crate::plan::options::{CredentialPolicy, UpdateOrderOption};
 
-    fn planned(world: &World, facts: &Facts, goal: &Goal, manner: &PlanOptions) -> Plan {
-        super::plan(goal, manner, world, facts, sample::NOW).plan
+    fn planned(world: &World, facts: &Facts, goal: &Goal, options: &PlanOptions) -> Plan {
+        super::plan(goal, options, world, facts, sample::NOW).plan
     }
 
     fn names(plan: &Plan) -> Vec<&str> {
-        plan.units.iter().map(|unit| unit.name.as_str()).collect()
+        plan.steps.iter().map(|unit| unit.name.as_str()).collect()
     }
 
     fn labelled(world: &mut World, service: &str, role: &str) {
@@ -802,7 +802,7 @@ mod tests {
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         world.apply(Observation::Tasks { service: id, tasks: vec![runs, waits] }, sample::NOW);
         let plan = planned(&world, &facts, &back(Scope::Service("pg-n2-c".into())), &PlanOptions::default());
-        assert_eq!(actions(&plan), [("pg-n2-c", UnitAction::Rollback)], "{:?}", plan.findings);
+        assert_eq!(actions(&plan), [("pg-n2-c", StepAction::Rollback)], "{:?}", plan.findings);
     }
 
     #[test]
@@ -812,10 +812,10 @@ mod tests {
         facts.take(login("r.io", true));
         facts.take(login("new.io", true));
         let with = |facts: &Facts, image: &str, sending| {
-            let manner = PlanOptions { sending, ..PlanOptions::default() };
+            let options = PlanOptions { sending, ..PlanOptions::default() };
             let goal = pin(&format!("[node.n2]\nimage = \"{image}\"\n"));
-            let plan = planned(&world, facts, &goal, &manner);
-            (plan.units[0].image().unwrap().credentials, plan.units[0].notes.join("; "), plan.id)
+            let plan = planned(&world, facts, &goal, &options);
+            (plan.steps[0].image().unwrap().credentials, plan.steps[0].notes.join("; "), plan.id)
         };
         let (kept, told, kept_id) = with(&facts, "r.io/pg:2", CredentialPolicy::Auto);
         assert_eq!(kept, CredentialOrigin::Stored);
@@ -845,7 +845,7 @@ mod tests {
         let goal = back(Scope::Service(service.name));
         let draft = self::plan(&goal, &world, &facts, sample::NOW);
         assert!(draft.wants.is_empty(), "not even whether there are any: {:?}", draft.wants);
-        assert_eq!(draft.plan.units[0].image().unwrap().credentials, CredentialOrigin::Previous);
+        assert_eq!(draft.plan.steps[0].image().unwrap().credentials, CredentialOrigin::Previous);
     }
 
     #[test]
@@ -856,12 +856,12 @@ mod tests {
         helper.labels.insert(crate::swarm::COMPONENT.into(), "service".into());
         world.apply(Observation::SomeServices(vec![helper]), sample::NOW);
         let facts = facts(&[("r.io/pg:2", "2"), (OLD, "1")]);
-        let manner = PlanOptions { replacing: UpdateOrderOption::StartFirst, ..PlanOptions::default() };
+        let options = PlanOptions { replacing: UpdateOrderOption::StartFirst, ..PlanOptions::default() };
         let goal = pin("[service.pg-n2-c]\nimage = \"r.io/pg:2\"\n");
-        let plan = planned(&world, &facts, &goal, &manner);
-        let edit = plan.units[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        let plan = planned(&world, &facts, &goal, &options);
+        let edit = plan.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((edit.before.as_ref(), &edit.after.as_ref().unwrap()["Order"]), (None, &"start-first".into()));
-        assert!(plan.units[0].notes.iter().any(|note| note.contains("stays in its update policy")));
+        assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays in its update policy")));
         // The engine stores the edited policy; a rollback restores the earlier one, even if there was none.
         carry_out(&mut world, &plan, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
@@ -869,7 +869,7 @@ mod tests {
         service.policy.start_first = true;
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         let back = planned(&world, &facts, &back(Scope::Group), &PlanOptions::default());
-        let undone = back.units[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
+        let undone = back.steps[0].edits().iter().find(|edit| edit.path == "/UpdateConfig").unwrap();
         assert_eq!((undone.before.as_ref(), undone.after.as_ref()), (edit.after.as_ref(), None));
         // If two tasks would clash, start-first is not used, and a note says so.
         service.places = sample::places(OLD);
@@ -877,9 +877,9 @@ mod tests {
         for service in [service, instance] {
             let mut world = self::world();
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
-            let plan = planned(&world, &facts, &goal, &manner);
-            assert!(plan.units[0].edits().iter().all(|edit| edit.path != "/UpdateConfig"));
-            assert!(plan.units[0].notes.iter().any(|note| note.contains("stays stop-first")));
+            let plan = planned(&world, &facts, &goal, &options);
+            assert!(plan.steps[0].edits().iter().all(|edit| edit.path != "/UpdateConfig"));
+            assert!(plan.steps[0].notes.iter().any(|note| note.contains("stays stop-first")));
         }
     }
 
@@ -897,8 +897,8 @@ mod tests {
         let facts = facts(&[(&pinned, "1"), (OLD, "2")]);
         let one = || Scope::Service("pg-n2-c".into());
         let same = planned(&world, &facts, &again(one(), RedeployImage::Same), &PlanOptions::default());
-        let unit = &same.units[0];
-        assert_eq!((unit.action, &unit.image().unwrap().to.image), (UnitAction::Update, &pinned), "the digest stays");
+        let unit = &same.steps[0];
+        assert_eq!((unit.action, &unit.image().unwrap().to.image), (StepAction::Update, &pinned), "the digest stays");
         assert_eq!(unit.edits().len(), 1);
         assert_eq!(
             (unit.edits()[0].path.as_str(), &unit.edits()[0].after),
@@ -906,8 +906,8 @@ mod tests {
         );
         assert_eq!((unit.effect.restarts, same.changes_pins()), (1, false));
         let newest = planned(&world, &facts, &again(one(), RedeployImage::Tag), &PlanOptions::default());
-        assert_eq!(newest.units[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.units[0].reasons);
-        assert_eq!(newest.units[0].action, UnitAction::Update);
+        assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].reasons);
+        assert_eq!(newest.steps[0].action, StepAction::Update);
         // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
         let bare = planned(
             &world,
@@ -915,7 +915,7 @@ mod tests {
             &again(Scope::Service("pg-n1-a".into()), RedeployImage::Same),
             &PlanOptions::default(),
         );
-        assert_eq!(bare.units[0].image().unwrap().to.digest, Some(digest("2")));
+        assert_eq!(bare.steps[0].image().unwrap().to.digest, Some(digest("2")));
     }
 
     #[test]
@@ -950,8 +950,8 @@ mod tests {
         service.places.force.value = Some(1.into());
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         let back = planned(&world, &with, &back(Scope::Member("n2".into())), &PlanOptions::default());
-        assert_eq!(back.units[0].image().unwrap().to.image, OLD, "not to what runs already: {:?}", back.units[0]);
-        let force = back.units[0].edits().iter().find(|edit| edit.path.ends_with("ForceUpdate")).unwrap();
+        assert_eq!(back.steps[0].image().unwrap().to.image, OLD, "not to what runs already: {:?}", back.steps[0]);
+        let force = back.steps[0].edits().iter().find(|edit| edit.path.ends_with("ForceUpdate")).unwrap();
         assert_eq!(force.after, Some(0.into()), "to the letter");
     }
 
@@ -969,7 +969,7 @@ mod tests {
         let to = Some(RollbackChoice::Image("1.4.0-std-1".into()));
         let goal = Goal::Back { group: group(), scope: Scope::Service("pg-n2-c".into()), to };
         let plan = planned(&world, &facts, &goal, &PlanOptions::default());
-        assert_eq!(plan.units.len(), 1, "{:?}", plan.findings);
+        assert_eq!(plan.steps.len(), 1, "{:?}", plan.findings);
         assert!(!codes(&plan).contains(&"only-in-journal"), "{:?}", plan.findings);
     }
 
@@ -985,13 +985,13 @@ mod tests {
             carry_out(&mut world, &forward, ChangeState::Done, id);
         }
         let whole = plan(&back(Scope::Group), &world, &facts, sample::NOW).plan;
-        assert_eq!(actions(&whole), [("pg-n2-c", UnitAction::Rollback)], "only what changed last");
+        assert_eq!(actions(&whole), [("pg-n2-c", StepAction::Rollback)], "only what changed last");
         let chosen = Scope::Services(["pg-n1-b".to_owned(), "pg-n2-c".to_owned()].into());
         let text = serde_json::to_string(&chosen).unwrap();
         assert_eq!(text, r#"{"services":["pg-n1-b","pg-n2-c"]}"#);
         let scope: Scope = serde_json::from_str(&text).unwrap();
         let draft = plan(&back(scope), &world, &facts, sample::NOW);
-        assert_eq!(actions(&draft.plan), [("pg-n1-b", UnitAction::Rollback), ("pg-n2-c", UnitAction::Rollback)]);
+        assert_eq!(actions(&draft.plan), [("pg-n1-b", StepAction::Rollback), ("pg-n2-c", StepAction::Rollback)]);
         let doc = pins::read(draft.plan.pins_after.as_deref().unwrap());
         let effective =
             |name: &str| doc.effective(&group(), world.service_named(name).unwrap()).map(|(_, image)| image);
@@ -1025,15 +1025,15 @@ mod tests {
         let to = Some(RollbackChoice::Change(rollback));
         let goal = Goal::Back { group: group(), scope: Scope::Group, to };
         let undo = plan(&goal, &world, &facts, sample::NOW).plan;
-        let labels = |plan: &Plan| plan.units.iter().map(|unit| plan.action_label(unit)).collect::<Vec<_>>();
+        let labels = |plan: &Plan| plan.steps.iter().map(|unit| plan.action_label(unit)).collect::<Vec<_>>();
         assert_eq!(
-            (undo.units[0].image().unwrap().to.digest.clone(), labels(&undo)),
+            (undo.steps[0].image().unwrap().to.digest.clone(), labels(&undo)),
             (Some(digest("2")), vec!["undo rollback"; 2])
         );
         carry_out(&mut world, &undo, ChangeState::Done, "dd");
         assert_eq!(describe(&world), "undo rollback, to 2 · 2 services");
         let again = plan(&self::back(Scope::Group), &world, &facts, sample::NOW).plan;
-        assert_eq!((again.units[0].image().unwrap().to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
+        assert_eq!((again.steps[0].image().unwrap().to.image.as_str(), labels(&again)), (OLD, vec!["rollback"; 2]));
     }
 
     #[test]
@@ -1047,7 +1047,7 @@ mod tests {
         let to = Some(RollbackChoice::Image("old".into()));
         let goal = Goal::Back { group: group(), scope: Scope::Service("pg-n2-c".into()), to };
         let plan = planned(&world, &facts, &goal, &PlanOptions::default());
-        assert_eq!((actions(&plan), plan.image_verb()), (vec![("pg-n2-c", UnitAction::Rollback)], "rollback to "));
+        assert_eq!((actions(&plan), plan.image_verb()), (vec![("pg-n2-c", StepAction::Rollback)], "rollback to "));
         assert!(codes(&plan).contains(&"not-known-to-run"), "{:?}", plan.findings);
     }
 
@@ -1066,9 +1066,9 @@ mod tests {
             let plan = ran(name);
             let mut actions = actions(&plan);
             actions.sort_by_key(|(unit, _)| *unit);
-            assert_eq!(actions, units.map(|unit| (unit, UnitAction::Update)), "{name}");
+            assert_eq!(actions, units.map(|unit| (unit, StepAction::Update)), "{name}");
             let mut saved = plan.clone();
-            saved.units.iter_mut().for_each(|unit| unit.action = UnitAction::Rollback);
+            saved.steps.iter_mut().for_each(|unit| unit.action = StepAction::Rollback);
             saved.id = crate::plan::identity(&saved);
             assert_eq!(
                 crate::plan::moved(&saved, &plan, &World::default()),
@@ -1099,7 +1099,7 @@ mod tests {
 
     /// Returns the numbers of tasks that restart and that stay, and the note about them.
     fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
-        let unit = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.units.remove(0);
+        let unit = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
         (unit.effect.restarts, unit.effect.stays, unit.notes[0].clone())
     }
 
@@ -1122,7 +1122,7 @@ mod tests {
         other.offer.architecture = "aarch64".into();
         world.apply(Observation::Nodes(vec![sample::node("a"), other, sample::node("c")]), sample::NOW);
         let goal = pin("[node.n2]\nimage = \"r.io/pg:1\"\n");
-        let unit = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.units.remove(0);
+        let unit = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
         assert_eq!(unit.effect.describe(), "up to 3 restarts, 0 stay");
         assert!(unit.notes[0].starts_with("up to 3 tasks restart"), "{:?}", unit.notes);
     }

@@ -18,8 +18,8 @@ pub struct SavedPlan {
     /// The goal that the plan was made for.
     pub goal: Goal,
     /// The operator's options.
-    #[serde(default)]
-    pub manner: PlanOptions,
+    #[serde(default, rename = "manner")]
+    pub options: PlanOptions,
     /// The complete plan, as it was saved.
     pub plan: Plan,
 }
@@ -50,14 +50,14 @@ impl SavedPlanError {
 
 impl SavedPlan {
     /// Creates a saved plan with its checksum.
-    pub fn new(goal: Goal, manner: PlanOptions, plan: Plan) -> Self {
-        let mut saved = Self { v: plan.v, sum: String::new(), goal, manner, plan };
+    pub fn new(goal: Goal, options: PlanOptions, plan: Plan) -> Self {
+        let mut saved = Self { v: plan.v, sum: String::new(), goal, options, plan };
         saved.sum = saved.checksum();
         saved
     }
 
     fn checksum(&self) -> String {
-        sorted_hash(&serde_json::json!([self.v, self.goal, self.manner, self.plan]))
+        sorted_hash(&serde_json::json!([self.v, self.goal, self.options, self.plan]))
     }
 
     /// Returns the content of the file, as JSON.
@@ -88,7 +88,7 @@ impl SavedPlan {
         let saved = Self::deserialize(&value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;
         // A step keeps only the keys of its kind, so the checksum would miss an edit of the others.
         let stored = Vec::<Unit>::deserialize(&value["plan"]["units"]).ok();
-        let is_as_stored = stored == Some(saved.plan.units.iter().map(Unit::from).collect());
+        let is_as_stored = stored == Some(saved.plan.steps.iter().map(Unit::from).collect());
         let whole = is_as_stored && saved.checksum() == saved.sum && identity(&saved.plan) == saved.plan.id;
         if whole { Ok(saved) } else { Err(SavedPlanError::Edited) }
     }

@@ -9,7 +9,7 @@ use super::steps::image::{CredentialOrigin, ImageStep};
 use super::steps::node::NodeStep;
 use super::steps::node::task_forecast::{TaskForecast, risks};
 use super::steps::scale::ScaleStep;
-use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepKind, TaskImpact, UnitAction, UnknownKeys};
+use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepAction, StepKind, TaskImpact, UnknownKeys};
 use crate::swarm::{REPLICAS, UntouchedHash};
 
 /// The kind of object that a unit edits.
@@ -42,7 +42,7 @@ pub(super) struct Unit {
     service_id: String,
     member: String,
     node: String,
-    action: UnitAction,
+    action: StepAction,
     from: SpecImage,
     to: SpecImage,
     reasons: Vec<String>,

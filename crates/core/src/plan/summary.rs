@@ -1,7 +1,7 @@
 //! A plan in one line: for the journal, the history and the screens.
 
 use super::steps::node::task_forecast::at_most;
-use super::{Plan, PlanKind, Step, UnitAction, Values, plural};
+use super::{Plan, PlanKind, Step, StepAction, Values, plural};
 use crate::image::{ImageRef, image_at};
 use crate::sanitize::clean;
 
@@ -38,16 +38,16 @@ impl Plan {
 
     /// Describes the effect on tasks: `2 services · 3 tasks to start, 1 task stays`.
     pub fn headline(&self) -> String {
-        let active: Vec<&Step> = self.active().map(|(_, unit)| unit).collect();
-        let sum = |count: fn(&Step) -> u64| active.iter().map(|unit| count(unit)).fold(0, u64::saturating_add);
+        let active: Vec<&Step> = self.active().map(|(_, step)| step).collect();
+        let sum = |count: fn(&Step) -> u64| active.iter().map(|step| count(step)).fold(0, u64::saturating_add);
         let (starts, stays) =
-            (sum(|unit| unit.effect.restarts.saturating_add(unit.effect.starts)), sum(|unit| unit.effect.stays));
-        let ends = sum(|unit| unit.effect.ends);
+            (sum(|step| step.effect.restarts.saturating_add(step.effect.starts)), sum(|step| step.effect.stays));
+        let ends = sum(|step| step.effect.ends);
         if self.has_nothing_to_do() {
             return "nothing to do".to_owned();
         }
         if active.is_empty() {
-            let blocked = self.units.iter().filter(|unit| unit.action == UnitAction::Blocked).count();
+            let blocked = self.steps.iter().filter(|step| step.action == StepAction::Blocked).count();
             return match blocked {
                 0 => "pins only: no service changes".to_owned(),
                 _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
@@ -62,7 +62,7 @@ impl Plan {
             format!("{count} {} {verb}", plural(usize::try_from(count).unwrap_or(2), "task"))
         };
         let stays = if stays == 0 { String::new() } else { format!(", {}", tasks(stays, "stay")) };
-        let most = active.iter().map(|unit| unit.effect.at_most()).max().unwrap_or_default();
+        let most = active.iter().map(|step| step.effect.at_most()).max().unwrap_or_default();
         let effect = match (starts, ends) {
             (0, 1..) => tasks(ends, "end"),
             (0, 0) if stays.is_empty() => "no task runs".to_owned(),
@@ -101,15 +101,15 @@ impl Plan {
 }
 
 /// Describes how many tasks have to leave the nodes of a drain; empty for any other change of nodes.
-fn leaving(units: &[&Step]) -> String {
-    if units.iter().all(|unit| unit.forecast().is_empty()) {
+fn leaving(steps: &[&Step]) -> String {
+    if steps.iter().all(|step| step.forecast().is_empty()) {
         return String::new();
     }
-    let sum = |count: fn(&Step) -> u64| units.iter().map(|unit| count(unit)).sum::<u64>();
-    let (stop, stay) = (sum(|unit| unit.effect.restarts), sum(|unit| unit.effect.stays));
+    let sum = |count: fn(&Step) -> u64| steps.iter().map(|step| count(step)).sum::<u64>();
+    let (stop, stay) = (sum(|step| step.effect.restarts), sum(|step| step.effect.stays));
     let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
     let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
-    let most = units.iter().map(|unit| at_most(unit.forecast())).max().unwrap_or_default();
+    let most = steps.iter().map(|step| at_most(step.forecast())).max().unwrap_or_default();
     format!(" · {most}{stop} {noun} to stop{stay}")
 }
 

@@ -68,9 +68,9 @@ pub struct Settings {
     pub read_only: bool,
     /// The first mistake that leaves a guard in doubt. While there is one, `read_only` is set.
     pub locked_by: Option<ConfigWarning>,
-    /// The seconds a service must stay well before its unit counts as done.
+    /// The seconds a service must stay well before its step counts as done.
     pub settle_seconds: u32,
-    /// The seconds a unit may wait for something that does not come automatically before it counts as stuck.
+    /// The seconds a step may wait for something that does not come automatically before it counts as stuck.
     pub stuck_seconds: u32,
     /// The place where changes are journaled.
     pub journal: JournalStore,
@@ -212,12 +212,12 @@ impl Settings {
         (settings, warnings)
     }
 
-    /// Returns how long a service must stay well before its unit counts as done.
+    /// Returns how long a service must stay well before its step counts as done.
     pub fn settle(&self) -> Duration {
         Duration::from_secs(self.settle_seconds.into())
     }
 
-    /// Returns how long a unit or a task may wait before it counts as stuck.
+    /// Returns how long a step or a task may wait before it counts as stuck.
     pub fn stuck(&self) -> Duration {
         Duration::from_secs(self.stuck_seconds.into())
     }

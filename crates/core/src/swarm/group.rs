@@ -1,4 +1,4 @@
-//! Groups and members: the units of display and of change.
+//! Groups and members: the steps of display and of change.
 
 use std::fmt;
 

@@ -14,7 +14,7 @@ use crate::swarm::SpecDifference;
 use crate::time::Time;
 
 pub use crate::plan::{
-    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, TaskImpact, UnitAction,
+    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, TaskImpact,
     UnknownKeys,
 };
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};

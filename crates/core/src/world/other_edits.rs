@@ -7,7 +7,7 @@ use super::World;
 use crate::finding::Code;
 use crate::id::ServiceId;
 use crate::image::same;
-use crate::journal::UnitState;
+use crate::journal::StepState;
 use crate::plan::PlacedImageStep;
 use crate::swarm::{
     GroupKey, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, SpecDifference, Task, TaskState, TemplateParts,
@@ -177,7 +177,7 @@ impl World {
             let PlacedImageStep { at, step, image } = plan.image_update(&service.id)?;
             let is_unchanged = image.rest == service.rest
                 && [&image.from, &image.to].iter().any(|end| same(&end.image, service.image()));
-            Some(is_unchanged && entry.unit_state(at) != UnitState::Done && plan.finds(Code::OtherEdit, &step.name))
+            Some(is_unchanged && entry.step_state(at) != StepState::Done && plan.finds(Code::OtherEdit, &step.name))
         });
         last == Some(true)
     }

@@ -26,7 +26,7 @@ use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Service, UntouchedHash};
 
-/// The state of a service with regard to a unit's edits.
+/// The state of a service with regard to a step's edits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SpecEditState {
     /// Every edited place has its value from before the change.

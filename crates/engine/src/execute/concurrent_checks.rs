@@ -28,7 +28,7 @@ pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result
             Err(DockerError::JournalEntry { .. }) => None,
             Err(fault) => return Err(fault),
         };
-        found.extend(Interference::of_change((&plan.group, &plan.units), slot, record.as_ref()));
+        found.extend(Interference::of_change((&plan.group, &plan.steps), slot, record.as_ref()));
     }
     let named = plan.findings.iter().filter(|finding| finding.is(Code::ConcurrentChange));
     found.retain(|one| !named.clone().any(|finding| one.is_named_in(&finding.message)));
@@ -38,11 +38,11 @@ pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result
 /// Describes the nodes that run no tasks of a plan's services any more when a change begins, or is taken over: the order to
 /// do so knew of them.
 pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<String> {
-    plan.active().flat_map(|(_, unit)| Interference::of_nodes(unit, nodes)).map(|one| one.describe()).collect()
+    plan.active().flat_map(|(_, step)| Interference::of_nodes(step, nodes)).map(|one| one.describe()).collect()
 }
 
 impl ChangeRun {
-    /// Stops the change if something interferes with a unit that the operator was not asked about yet. Returns whether it
+    /// Stops the change if something interferes with a step that the operator was not asked about yet. Returns whether it
     /// stopped.
     pub(super) async fn stops_for_others(&mut self, at: usize, unit: &Step) -> Result<bool, LeaseLost> {
         let mut faults = 0;
@@ -69,9 +69,9 @@ impl ChangeRun {
         Ok(true)
     }
 
-    async fn interference(&self, unit: &Step) -> Result<Vec<Interference>, DockerError> {
+    async fn interference(&self, step: &Step) -> Result<Vec<Interference>, DockerError> {
         let mut found = concurrent_changes(&self.cluster, &self.record.plan).await?;
-        found.extend(Interference::of_nodes(unit, &self.cluster.docker.nodes().await?));
+        found.extend(Interference::of_nodes(step, &self.cluster.docker.nodes().await?));
         Ok(found)
     }
 }

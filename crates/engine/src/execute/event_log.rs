@@ -1,11 +1,11 @@
-//! The events of a change in the program's log: its id, the unit, the step and the result.
+//! The events of a change in the program's log: its id, the step, the step and the result.
 
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::plan::ChangeRecord;
 
 pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
     let (change, plan) = (&record.change, &record.plan);
-    let name = |unit: &usize| plan.units.get(*unit).map_or("", |unit| unit.name.as_str());
+    let name = |unit: &usize| plan.steps.get(*unit).map_or("", |unit| unit.name.as_str());
     match event {
         ChangeEventKind::Begun { seq, by, .. } => {
             tracing::info!("change {change}: number {seq} of {}, by {by}", plan.group);

@@ -1,4 +1,4 @@
-//! The execution of a plan by the protocol in `docs/journal.md`: every step is journaled before it is made, units
+//! The execution of a plan by the protocol in `docs/journal.md`: every step is journaled before it is made, steps
 //! follow one another, and each decision comes from the plan or from an order.
 
 mod concurrent_checks;
@@ -29,11 +29,11 @@ use pinnace_core::world::CutOff;
 /// The options for the execution of a change.
 #[derive(Clone, Debug)]
 pub struct ExecuteOptions {
-    /// The reaction to a failed unit, the pauses between units, and whether questions can be asked.
+    /// The reaction to a failed step, the pauses between steps, and whether questions can be asked.
     pub mode: ExecutionPolicy,
-    /// The time that tasks have to stay up before a unit is done.
+    /// The time that tasks have to stay up before a step is done.
     pub settle: Duration,
-    /// The time that a unit may wait for something that will not happen automatically, before it counts as stuck.
+    /// The time that a step may wait for something that will not happen automatically, before it counts as stuck.
     pub stuck: Duration,
     /// The operator's name.
     pub by: String,
@@ -110,7 +110,7 @@ pub enum StartRefusal {
     /// The swarm refused the record, which is written first.
     #[error("not started, because no write was answered: {}", .0.why())]
     JournalRefused(DockerError),
-    /// The change was claimed, but another operator took it over before its first unit.
+    /// The change was claimed, but another operator took it over before its first step.
     #[error("{by} took the change over before its first unit")]
     Lost {
         /// The operator who took it over.

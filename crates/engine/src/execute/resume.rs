@@ -101,7 +101,7 @@ pub(super) async fn begin(
         LeaseLost::TakenOver(why) => StartRefusal::Stale { moved: why },
         LeaseLost::Stuck(why) => StartRefusal::Unknown { why },
     })?;
-    let progress = Progress::of_slot(&slot, record.plan.units.len());
+    let progress = Progress::of_slot(&slot, record.plan.steps.len());
     let begun = ChangeEventKind::Begun {
         seq: slot.seq,
         by: options.by.clone(),

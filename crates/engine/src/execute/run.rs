@@ -9,10 +9,10 @@ use super::lease::{LeaseLost, SlotWriter};
 use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
 use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, ExecutionStep, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
+    ChangeEvent, ChangeEventKind, Decision, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, UnitState, UpdateIntent};
+use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, StepState, UpdateIntent};
 use pinnace_core::plan::{ChangeRecord, Inverse, Step};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
@@ -121,7 +121,7 @@ impl ChangeRun {
 
     /// Waits until the record can be read, and writes it again if it is missing.
     ///
-    /// Without its record nobody could take the change over, so the first unit has to wait for it.
+    /// Without its record nobody could take the change over, so the first step has to wait for it.
     pub(super) async fn record_is_there(&mut self) -> Result<(), LeaseLost> {
         loop {
             match self.cluster.journal.record(&self.record.change).await {
@@ -141,21 +141,21 @@ impl ChangeRun {
             let step = next(&self.record.plan, &self.progress, self.options.mode);
             let done = match step {
                 // The result of a POST in doubt decides the outcome.
-                ExecutionStep::End(_) | ExecutionStep::EndKeeping(_) if self.doubt.is_some() => {
+                Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => {
                     self.settle_doubt().await.map(drop)
                 }
-                ExecutionStep::Forward(unit) => self.take_step(unit, Direction::Forward).await,
-                ExecutionStep::RollBack(unit) => self.take_step(unit, Direction::Back).await,
-                ExecutionStep::Ask(question) => self.ask(question).await,
-                ExecutionStep::End(state) => match self.end(state, &[]).await {
+                Decision::Forward(unit) => self.take_step(unit, Direction::Forward).await,
+                Decision::RollBack(unit) => self.take_step(unit, Direction::Back).await,
+                Decision::Ask(question) => self.ask(question).await,
+                Decision::End(state) => match self.end(state, &[]).await {
                     Ok(()) => return RunOutcome::Ended(state),
                     Err(lost) => Err(lost),
                 },
-                ExecutionStep::EndKeeping(kept) => match self.end(ChangeState::Partial, &kept).await {
+                Decision::EndKeeping(kept) => match self.end(ChangeState::Partial, &kept).await {
                     Ok(()) => return RunOutcome::Ended(ChangeState::Partial),
                     Err(lost) => Err(lost),
                 },
-                ExecutionStep::Detach => return self.detach().await,
+                Decision::Detach => return self.detach().await,
             };
             if let Err(lost) = done {
                 return self.lease_lost(lost);
@@ -256,7 +256,7 @@ impl ChangeRun {
     /// Reports a trouble if it is new; an empty text reports its end.
     pub(super) fn trouble(&mut self, text: &str) {
         // Calls name a service by its id, which nobody knows.
-        let named = self.record.plan.units.iter().filter_map(|step| Some((step.target().id()?, &step.name)));
+        let named = self.record.plan.steps.iter().filter_map(|step| Some((step.target().id()?, &step.name)));
         let text =
             named.filter(|(id, _)| !id.is_empty()).fold(text.to_owned(), |text, (id, name)| text.replace(id, name));
         if self.progress.trouble != text {
@@ -264,8 +264,8 @@ impl ChangeRun {
         }
     }
 
-    pub(super) fn state_of(&self, at: usize) -> UnitState {
-        self.progress.units.get(at).map_or(UnitState::Untouched, |step| step.state)
+    pub(super) fn state_of(&self, at: usize) -> StepState {
+        self.progress.steps.get(at).map_or(StepState::Untouched, |step| step.state)
     }
 
     /// Reports why a step failed.
@@ -273,11 +273,11 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
 
-    /// Sets a unit's state, in the slot first.
+    /// Sets a step's state, in the slot first.
     pub(super) async fn mark(
         &mut self,
         unit: usize,
-        state: UnitState,
+        state: StepState,
         post: Option<UpdateIntent>,
     ) -> Result<(), LeaseLost> {
         self.write(move |labels| {
@@ -345,17 +345,17 @@ impl ChangeRun {
     }
 
     /// Ends the change. One slot write stores the outcome and releases the lease; local log, event log and pruning
-    /// are best effort. `kept` are the units that an automatic rollback left as they are.
+    /// are best effort. `kept` are the steps that an automatic rollback left as they are.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<(), LeaseLost> {
         let mut plan = self.record.plan.clone();
         if state == ChangeState::Partial {
             // The others are as they were before the change.
             let mut at = 0..;
-            plan.units.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
+            plan.steps.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
         }
         let mut sum = format!("{}: {}", state.label(), plan.summary());
         for unit in kept {
-            let Some(Inverse::OnOrder(why)) = self.record.plan.units.get(*unit).map(Step::inverse) else { continue };
+            let Some(Inverse::OnOrder(why)) = self.record.plan.steps.get(*unit).map(Step::inverse) else { continue };
             let why = format!("not rolled back, because {why}");
             if !sum.contains(&why) {
                 sum = format!("{sum}; {why}");

@@ -17,7 +17,7 @@ use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress};
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, UnitState};
+use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
 use pinnace_core::plan::{ChangeRecord, Plan, Target};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
@@ -68,11 +68,11 @@ pub(super) async fn begin(
         }
     };
     let noted = note(&cluster, &record, LoggedEventKind::Claimed { seq: slot.seq, config: slot.config.clone() }).await;
-    let units = record.plan.units.len();
+    let units = record.plan.steps.len();
     let begun = ChangeEventKind::Begun {
         seq: slot.seq,
         by: options.by.clone(),
-        units: vec![UnitState::Untouched; units],
+        units: vec![StepState::Untouched; units],
         post: None,
     };
     let owner = slot.labels.owner.clone();
@@ -131,7 +131,7 @@ async fn claim(
         owner: owner(),
         beat: 0,
         state: ChangeState::Running,
-        units: vec![UnitState::Untouched; plan.units.len()],
+        units: vec![StepState::Untouched; plan.steps.len()],
         post: None,
         by: clean(by),
         why: clean(&plan.reason(reason)),
@@ -180,7 +180,7 @@ fn taken(slot: ChangeSlot, change: &ChangeId) -> StartRefusal {
     }
 }
 
-/// Checks that the newest slot is the plan's parent and terminal; a slot that was abandoned before its first unit is
+/// Checks that the newest slot is the plan's parent and terminal; a slot that was abandoned before its first step is
 /// closed.
 async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let slots = cluster.journal.slots_of(&plan.group).await.map_err(StartRefusal::Fault)?;

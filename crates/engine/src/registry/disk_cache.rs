@@ -22,7 +22,7 @@ use tokio::task::spawn_blocking;
 const MOST: u64 = 32 << 20;
 /// The size of the largest object that is stored, in bytes.
 const LARGEST: u64 = 1 << 20;
-/// The unit in which a file takes room, in bytes.
+/// The step in which a file takes room, in bytes.
 const BLOCK: u64 = 4096;
 /// The longest wait for the disk. After one that long the cache is not used any more: a home folder can be on a server that
 /// is part of the incident.

@@ -214,8 +214,8 @@ fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, now: Time) -> Vec<
     }
     let fresh = records.into_iter().filter_map(|mut record| {
         let image = |service: &ServiceId| known.get(service).map(|seen| seen.places.image.as_str());
-        record.plan.units.retain(|step| step.image().is_none_or(|step| image(&step.service) != Some(&step.to.image)));
-        if record.plan.units.is_empty() {
+        record.plan.steps.retain(|step| step.image().is_none_or(|step| image(&step.service) != Some(&step.to.image)));
+        if record.plan.steps.is_empty() {
             return None;
         }
         record.change = new_change();

@@ -1,6 +1,6 @@
 //! What the console says outside of its screen: the terminal's title, and the notifications that call the operator.
 
-use pinnace_core::journal::UnitState;
+use pinnace_core::journal::StepState;
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::NotificationKind;
 
@@ -23,8 +23,8 @@ pub fn window_title(state: &State) -> Option<String> {
     let now = match change {
         Some((_, change)) => {
             let group = clean(&change.plan.group.name);
-            let (units, all) = (&change.progress.units, change.plan.units.len());
-            let done = units.iter().filter(|unit| unit.state == UnitState::Done).count();
+            let (steps, all) = (&change.progress.steps, change.plan.steps.len());
+            let done = steps.iter().filter(|step| step.state == StepState::Done).count();
             match change.progress.asking {
                 Some(_) => format!("? {group} waits for your answer"),
                 None => format!("▶ {group} {done}/{all}"),

@@ -119,7 +119,7 @@ pub(super) fn settle_question(state: &mut State) {
         ActionToConfirm::Quit => at_work_told(state).is_none(),
         ActionToConfirm::OperatorCommand(order) => match state.screens.last() {
             Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| {
-                // A stuck unit may continue automatically; then there is nothing left to confirm.
+                // A stuck step may continue automatically; then there is nothing left to confirm.
                 let moved = match order {
                     OperatorCommand::RollBack if seen.is_rollback() => seen.progress.going_back,
                     _ => seen.progress.asking.is_none(),
@@ -143,7 +143,7 @@ pub(super) fn is_moving(state: &State) -> bool {
     one.and_then(|one| find(&one.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
 }
 
-/// Keeps the open window with the details of a unit up to date while the change goes on.
+/// Keeps the open window with the details of a step up to date while the change goes on.
 pub(super) fn follow_details(state: &mut State) {
     let (Some(Dialog::Detail(window)), Some(OpenScreen::Change(screen))) = (&state.modal, state.screens.last()) else {
         return;

@@ -143,12 +143,12 @@ fn id_of(plan: &PlanState) -> (GroupKey, String) {
 fn apply(state: &mut State, screen: PlanState, admitted: Admitted, effects: &mut Vec<Effect>) -> OpenScreen {
     let (cluster, plan) = (screen.cluster, screen.shown.plan);
     let mode = ExecutionPolicy { step: screen.stepping == PauseMode::On, ..default_policy(&plan.group, true) };
-    let progress = Progress::new(plan.units.len());
+    let progress = Progress::new(plan.steps.len());
     let keeps_draft = !state.screens.iter().any(|screen| matches!(screen, OpenScreen::Pins(_)));
     let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::Claiming, progress, state.model.now);
     state.model.clusters[cluster].begin(LocalChange { keeps_draft, ..local });
     let marks = &mut state.fleet.list_mut(cluster, state.model.active).marks;
-    for unit in &plan.units {
+    for unit in &plan.steps {
         match unit.target() {
             Target::Service(id) => drop(marks.services.remove(id)),
             Target::Node(id) => drop(marks.nodes.remove(id)),
@@ -232,7 +232,7 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
     [change, resume].into_iter().chain(left).collect()
 }
 
-/// Returns whether a running change has a unit that has not ended: while it waits for an answer, only one that is stuck.
+/// Returns whether a running change has a step that has not ended: while it waits for an answer, only one that is stuck.
 fn is_unit_in_work(model: &Model) -> bool {
     at_work(model).any(|(_, local)| matches!(local.progress.asking, None | Some(Question::Stuck { .. })))
 }

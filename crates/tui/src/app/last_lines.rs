@@ -21,9 +21,9 @@ impl LeftChanges {
         Self { changes: at_work(&state.model).map(|(cluster, change)| (cluster, change.plan.id.clone())).collect() }
     }
 
-    /// Returns what the operator waits for, a line for each change with a unit that has not ended.
+    /// Returns what the operator waits for, a line for each change with a step that has not ended.
     pub fn awaited(&self, state: &State) -> Vec<String> {
-        // A change that waits for an answer has no such unit, unless it is stuck.
+        // A change that waits for an answer has no such step, unless it is stuck.
         let is_in_work = |change: &LocalChange| matches!(change.progress.asking, None | Some(Question::Stuck { .. }));
         let all = self.found(state).filter(|(_, _, change)| is_in_work(change));
         all.map(|(_, name, _)| format!("finishing the current unit of the change of {name} …")).collect()

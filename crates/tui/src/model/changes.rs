@@ -20,7 +20,7 @@ pub struct LocalChange {
     pub since: Time,
     /// The stage that the change has reached in this console.
     pub stage: ChangeStage,
-    /// The state of each unit, the open question and the outcome, folded from the change's events.
+    /// The state of each step, the open question and the outcome, folded from the change's events.
     pub progress: Progress,
     /// The largest share of the work that was done at any time, in thousandths: what is shown never goes back.
     pub reached: u64,
@@ -120,7 +120,7 @@ pub enum ChangeStage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopRequest {
     No,
-    /// A stop after the current unit.
+    /// A stop after the current step.
     AfterUnit,
     /// A release of the change: this console gives it up, and another client can finish it.
     Detached,
@@ -140,16 +140,16 @@ pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalC
     changes.iter().rev().find(|change| change.is(id))
 }
 
-/// Returns whether what a unit changes needs little room, so that more of its name can be shown: a value, or an image that
+/// Returns whether what a step changes needs little room, so that more of its name can be shown: a value, or an image that
 /// stays.
-pub(crate) fn has_short_edit(unit: &Step) -> bool {
-    unit.image().is_none_or(ImageStep::keeps_image)
+pub(crate) fn has_short_edit(step: &Step) -> bool {
+    step.image().is_none_or(ImageStep::keeps_image)
 }
 
-/// The choice to pause a change after each unit.
+/// The choice to pause a change after each step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PauseMode {
-    /// A pause after each unit, with a question to the operator.
+    /// A pause after each step, with a question to the operator.
     On,
     /// No pauses.
     Off,
@@ -158,7 +158,7 @@ pub enum PauseMode {
 /// The last lines of the task that failed first, as far as they were read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedTaskLog {
-    /// The index of the task's unit.
+    /// The index of the task's step.
     pub unit: usize,
     /// The id of the task.
     pub task: String,
@@ -166,7 +166,7 @@ pub struct FailedTaskLog {
     pub name: String,
     /// The engine's error of the task.
     pub error: String,
-    /// Set if no other task of the unit failed before: the engine forgets tasks, the oldest first.
+    /// Set if no other task of the step failed before: the engine forgets tasks, the oldest first.
     pub is_first: bool,
     /// The last lines, or the reason why they cannot be read; `None` while they are read.
     pub lines: Option<Result<Vec<LogEntry>, String>>,
@@ -187,7 +187,7 @@ impl FailedTaskLogs {
         self.0.drain(..self.0.len().saturating_sub(MOST));
     }
 
-    pub(crate) fn find(&self, change: &ChangeKey, unit: usize) -> Option<&FailedTaskLog> {
-        self.0.iter().find(|(of, log)| of == change && log.unit == unit).map(|(_, log)| log)
+    pub(crate) fn find(&self, change: &ChangeKey, step: usize) -> Option<&FailedTaskLog> {
+        self.0.iter().find(|(of, log)| of == change && log.unit == step).map(|(_, log)| log)
     }
 }

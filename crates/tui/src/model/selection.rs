@@ -130,14 +130,14 @@ impl<'a> Selection<'a> {
         self
     }
 
-    /// Adds the image that a unit of a plan brings.
-    pub(crate) fn with_image_after(mut self, plan: &'a Plan, unit: &Step) -> Self {
+    /// Adds the image that a step of a plan brings.
+    pub(crate) fn with_image_after(mut self, plan: &'a Plan, step: &Step) -> Self {
         let image = |of: StepService<'_>| SelectedImage {
             text: of.to.image.clone(),
             service: Some(of.id.clone()),
             pins: PinDocRevision::After(plan),
         };
-        self.image = unit.service().map(image);
+        self.image = step.service().map(image);
         self
     }
 

@@ -45,7 +45,7 @@ pub enum Unavailable {
     RunsIt,
     /// A plan without warnings.
     NoWarnings,
-    /// A plan without units that roll back to an image that no registry confirms.
+    /// A plan without steps that roll back to an image that no registry confirms.
     AllVerified,
     /// A plan without anything that the action applies to.
     NothingPlanned,

@@ -1,7 +1,7 @@
 //! Descriptions of changes that other clients carry out, as the journal has them.
 
 use pinnace_core::change::WAITS;
-use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, UnitState, operator_name, short_id};
+use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
 use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 
@@ -20,7 +20,7 @@ pub fn describe(entry: &ChangeEntry) -> String {
             if let Some(question) = labels.sum.strip_prefix(WAITS) {
                 return format!("change by {by} waits for an answer: {}", clean(question));
             }
-            let done = labels.units.iter().filter(|unit| **unit == UnitState::Done).count();
+            let done = labels.units.iter().filter(|step| **step == StepState::Done).count();
             let all = entry.units();
             format!("change by {by}: {done} of {all} {} done", plural(all, "unit"))
         }

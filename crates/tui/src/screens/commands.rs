@@ -293,7 +293,7 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
 /// Returns whether the newest change of a service's group set the number of its tasks.
 fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
     let plan = world.history(group).newest_ended().and_then(|entry| entry.record.as_ref()).map(|record| &record.plan);
-    let scaled = |plan: &Plan| plan.units.iter().any(|unit| unit.is_on(&service.id) && unit.replicas().is_some());
+    let scaled = |plan: &Plan| plan.steps.iter().any(|step| step.is_on(&service.id) && step.replicas().is_some());
     plan.is_some_and(scaled)
 }
 
@@ -316,7 +316,7 @@ fn undo_on_node(world: &World, node: Option<&NodeId>) -> Result<(), Unavailable>
         let why = "the last change of nodes was taken back already; press `h` to take back an older one";
         return Err(Unavailable::Obstacle(why.to_owned()));
     }
-    if node.is_none_or(|id| plan.units.iter().any(|unit| unit.target() == Target::Node(id))) {
+    if node.is_none_or(|id| plan.steps.iter().any(|step| step.target() == Target::Node(id))) {
         return Ok(());
     }
     let what = TimelineEntry::Change(newest).describe();

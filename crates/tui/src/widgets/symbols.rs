@@ -2,7 +2,7 @@
 
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
-use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, UnitState};
+use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, StepState};
 use pinnace_core::swarm::{Availability, HealthState, Node, NodeState, Task, TaskState};
 use pinnace_core::world::World;
 
@@ -125,15 +125,15 @@ fn event(event: &ExternalEvent, ascii: bool) -> (&'static str, StyleRole) {
     (if ascii { plain } else { sign }, role)
 }
 
-/// Returns a unit's symbol and role.
-pub fn unit(state: UnitState, ascii: bool) -> (&'static str, StyleRole) {
+/// Returns a step's symbol and role.
+pub fn unit(state: StepState, ascii: bool) -> (&'static str, StyleRole) {
     let (sign, plain, role) = match state {
-        UnitState::Untouched => ("·", "-", StyleRole::Dim),
-        UnitState::Updating | UnitState::RollingBack => ("◐", ">", StyleRole::Updating),
-        UnitState::Done => ("●", "+", StyleRole::Ok),
-        UnitState::RolledBack => ("○", "o", StyleRole::Text),
-        UnitState::Failed => ("✖", "x", StyleRole::Failing),
-        UnitState::Superseded => ("▼", "v", StyleRole::Waiting),
+        StepState::Untouched => ("·", "-", StyleRole::Dim),
+        StepState::Updating | StepState::RollingBack => ("◐", ">", StyleRole::Updating),
+        StepState::Done => ("●", "+", StyleRole::Ok),
+        StepState::RolledBack => ("○", "o", StyleRole::Text),
+        StepState::Failed => ("✖", "x", StyleRole::Failing),
+        StepState::Superseded => ("▼", "v", StyleRole::Waiting),
     };
     (if ascii { plain } else { sign }, role)
 }

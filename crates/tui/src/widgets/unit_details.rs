@@ -1,9 +1,9 @@
-//! The details of a unit, beside the units of a plan or of a change: what it changes, why, and what runs now.
+//! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
 use pinnace_core::finding::Finding;
 use pinnace_core::history::describe;
 use pinnace_core::image::{ImageRef, digest_of};
-use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, UnitAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use ratatui::Frame;
@@ -18,10 +18,10 @@ use crate::widgets::finding;
 use crate::widgets::line_builder::{ascii, draw};
 use crate::widgets::tasks::add_tasks;
 
-/// The most units of a plan whose findings are surely on the screen already.
+/// The most steps of a plan whose findings are surely on the screen already.
 const FEW: usize = 6;
 
-/// Returns the areas of a group's units, and of the details beside them. The tasks of a drained node need the whole width.
+/// Returns the areas of a group's steps, and of the details beside them. The tasks of a drained node need the whole width.
 pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect) {
     let mut list = area;
     let place = if group.kind == GroupKind::Nodes { DetailsPlace::Off } else { model.details };
@@ -42,52 +42,52 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, theme: &Theme, add: impl F
     }
 }
 
-/// The moment at which a unit is looked at.
+/// The moment at which a step is looked at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum UnitView {
+pub(crate) enum StepView {
     /// In a plan that is up to date.
     Planned,
     /// In a change: its tasks may run on other nodes than when it was planned.
     Applied,
 }
 
-/// Adds what a unit changes, why, and its effects.
-pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, unit: &Step, view: UnitView) {
-    page.title(&clean(&unit.name), plan.action_label(unit));
-    let node = if view == UnitView::Planned { clean(&unit.hosts) } else { String::new() };
-    let place = [clean(&unit.member), node].into_iter().filter(|part| !part.is_empty());
-    let place = place.filter(|part| *part != clean(&unit.name)).collect::<Vec<_>>().join(" on ");
+/// Adds what a step changes, why, and its effects.
+pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, step: &Step, view: StepView) {
+    page.title(&clean(&step.name), plan.action_label(step));
+    let node = if view == StepView::Planned { clean(&step.hosts) } else { String::new() };
+    let place = [clean(&step.member), node].into_iter().filter(|part| !part.is_empty());
+    let place = place.filter(|part| *part != clean(&step.name)).collect::<Vec<_>>().join(" on ");
     if !place.is_empty() {
         page.fact("member", &[(StyleRole::Text, place)]);
     }
-    let Values { from, to } = unit.image().map_or_else(|| unit.values(clean), |image| images(page, image));
-    if unit.action == UnitAction::None || from == to {
+    let Values { from, to } = step.image().map_or_else(|| step.values(clean), |image| images(page, image));
+    if step.action == StepAction::None || from == to {
         page.fact("image", &[(StyleRole::Text, to)]);
     } else {
         page.fact("from", &[(StyleRole::Removed, from)]);
         page.fact("to", &[(StyleRole::Added, to)]);
     }
-    for (at, reason) in unit.reasons.iter().enumerate() {
+    for (at, reason) in step.reasons.iter().enumerate() {
         page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
     }
-    if !unit.notes.is_empty() {
-        page.section("EFFECT", if view == UnitView::Planned { "" } else { "as of the plan" });
+    if !step.notes.is_empty() {
+        page.section("EFFECT", if view == StepView::Planned { "" } else { "as of the plan" });
     }
-    for note in &unit.notes {
+    for note in &step.notes {
         page.item(StyleRole::Text, &clean(note));
     }
 
-    if let Some(lands) = unit.notable_lands() {
+    if let Some(lands) = step.notable_lands() {
         page.item(StyleRole::Text, &describe(lands, model.now));
     }
-    if !unit.edits().is_empty() {
+    if !step.edits().is_empty() {
         page.section("EDITS OF THE SPEC", "");
     }
-    for edit in unit.edits() {
+    for edit in step.edits() {
         page.fact(edit.label(), &[(StyleRole::Text, clean(&edit.path)), (StyleRole::Dim, in_short(edit))]);
     }
-    let about = |finding: &&Finding| finding.services.contains(&unit.name);
-    let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.units.len() > FEW).collect();
+    let about = |finding: &&Finding| finding.services.contains(&step.name);
+    let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.steps.len() > FEW).collect();
     if !findings.is_empty() {
         page.section("FINDINGS", "");
     }
@@ -97,18 +97,18 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, u
     }
 }
 
-/// Adds the tasks of a unit's service as they were last read.
-pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, unit: &Step) {
+/// Adds the tasks of a step's service as they were last read.
+pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, cluster: ClusterId, step: &Step) {
     let world = &model.clusters[cluster].world;
-    if let Some(service) = unit.service().and_then(|service| world.services.get(service.id)) {
+    if let Some(service) = step.service().and_then(|service| world.services.get(service.id)) {
         add_tasks(page, model, (world, service), 12);
     }
 }
 
 /// Returns the images before and after, with the beginnings of their digests. A repository that both are from gets a line of
 /// its own.
-fn images(page: &mut DetailLines<'_>, unit: &ImageStep) -> Values {
-    let parsed = ImageRef::parse(&unit.from.image).ok().zip(ImageRef::parse(&unit.to.image).ok());
+fn images(page: &mut DetailLines<'_>, step: &ImageStep) -> Values {
+    let parsed = ImageRef::parse(&step.from.image).ok().zip(ImageRef::parse(&step.to.image).ok());
     let shared = parsed.filter(|(from, to)| from.same_repository(to));
     if let Some((from, _)) = &shared {
         page.fact("repository", &[(StyleRole::Text, clean(from.repository()))]);
@@ -120,7 +120,7 @@ fn images(page: &mut DetailLines<'_>, unit: &ImageStep) -> Values {
         clean(&format!("{name}{digest}"))
     };
     let (from, to) = shared.unzip();
-    Values { from: text(&unit.from.image, from.as_ref()), to: text(&unit.to.image, to.as_ref()) }
+    Values { from: text(&step.from.image, from.as_ref()), to: text(&step.to.image, to.as_ref()) }
 }
 
 /// Describes the new value of an edited field, if it is short; the image is named above.

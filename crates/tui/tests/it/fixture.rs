@@ -11,9 +11,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::image::{ImageRef, Platform};
-use pinnace_core::journal::{ChangeSlot, ChangeState, SlotContent, UnitState};
+use pinnace_core::journal::{ChangeSlot, ChangeState, SlotContent, StepState};
 use pinnace_core::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
-use pinnace_core::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepKind, UnitAction};
+use pinnace_core::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind};
 use pinnace_core::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, Resources, RestartCondition, Role, Service,
     ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy, UpdateState, UpdateStatus,
@@ -305,7 +305,7 @@ pub fn console(width: u16, height: u16, seen: Vec<Observation>) -> State {
 fn unit((service, member, from, to): &(&str, &str, &str, &str)) -> Step {
     let (id, rest) = (format!("{service}-id").into(), UntouchedHash("rest".into()));
     let kind = StepKind::Image(ImageStep::new(id, SpecImage::new(from), SpecImage::new(to), rest));
-    Step { member: (*member).into(), hosts: "mgr-2".into(), ..Step::new(service, UnitAction::Update, kind) }
+    Step { member: (*member).into(), hosts: "mgr-2".into(), ..Step::new(service, StepAction::Update, kind) }
 }
 
 /// Returns the observations of a change in the journal and of its record.
@@ -318,7 +318,7 @@ pub fn change(
 ) -> Vec<Observation> {
     let key = pinnace_core::swarm::GroupKey::parse(group).unwrap();
     let id = format!("0199aa{seq:02}-{}", &key.hash()[..8]);
-    let letters = if state == ChangeState::Done { UnitState::Done } else { UnitState::Failed };
+    let letters = if state == ChangeState::Done { StepState::Done } else { StepState::Failed };
     let slot = ChangeSlot {
         config: format!("cfg-{id}"),
         index: 100 + seq,
@@ -345,7 +345,7 @@ pub fn change(
     };
     let is_rollback = seq.is_multiple_of(3);
     let (kind, action) =
-        if is_rollback { (PlanKind::Rollback, UnitAction::Rollback) } else { (PlanKind::Pin, UnitAction::Update) };
+        if is_rollback { (PlanKind::Rollback, StepAction::Rollback) } else { (PlanKind::Pin, StepAction::Update) };
     let plan = Plan {
         v: 1,
         id: format!("plan-{seq}"),
@@ -357,7 +357,7 @@ pub fn change(
         api: "1.51".into(),
         pins_before: None,
         pins_after: units.first().map(|unit| format!("[node.{}]\nimage = \"{}\"\n", unit.1, unit.3)),
-        units: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
+        steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),
         extra: serde_json::Map::new(),
     };

@@ -8,9 +8,9 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 use std::sync::Arc;
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind, Question, TaskLine, UnitStep};
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, Question, StepPhase, TaskLine};
 use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::journal::{ChangeState, Direction, UnitState};
+use pinnace_core::journal::{ChangeState, Direction, StepState};
 use pinnace_core::plan::{NodeStep, PlanKind, SpecEdit, StepKind};
 use pinnace_core::registry::{
     Fact, FactQuery, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage,
@@ -206,10 +206,10 @@ pub fn scaled(width: u16, height: u16, service: &str, keys: &str) -> State {
 /// The change that adds two replicas, with one new task running and one that finds no node.
 pub fn scaling(width: u16, height: u16) -> State {
     let mut state = applied(scaled(width, height, "shop_web", "+ +"));
-    phase(&mut state, 0, UnitStep::Check, 100);
-    event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Updating });
-    phase(&mut state, 0, UnitStep::Update, 100);
-    phase(&mut state, 0, UnitStep::Converge, 100);
+    phase(&mut state, 0, StepPhase::Check, 100);
+    event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Updating });
+    phase(&mut state, 0, StepPhase::Update, 100);
+    phase(&mut state, 0, StepPhase::Converge, 100);
     let task = |slot: u64, word: &str, node: &str, error: &str, fresh| TaskLine {
         service: String::new(),
         id: format!("task-{slot}"),
@@ -250,7 +250,7 @@ pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
         record.plan.kind = PlanKind::Nodes;
         let (edit, rest) =
             (SpecEdit { path, before, after, kept: false }, pinnace_core::swarm::UntouchedHash("rest".into()));
-        record.plan.units[0].kind = StepKind::Node(NodeStep { node: "wrk-3-id".into(), edit, rest, tasks: Vec::new() });
+        record.plan.steps[0].kind = StepKind::Node(NodeStep { node: "wrk-3-id".into(), edit, rest, tasks: Vec::new() });
     }
     seen.push(Observation::OnNode { node: "wrk-3-id".into(), tasks });
     seen
@@ -289,10 +289,10 @@ fn draining(width: u16, height: u16) -> State {
     let mut state = drain(width, height);
     press(&mut state, "w");
     let mut state = applied(state);
-    phase(&mut state, 0, UnitStep::Check, 100);
-    event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Updating });
-    phase(&mut state, 0, UnitStep::Update, 100);
-    phase(&mut state, 0, UnitStep::Converge, 100);
+    phase(&mut state, 0, StepPhase::Check, 100);
+    event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Updating });
+    phase(&mut state, 0, StepPhase::Update, 100);
+    phase(&mut state, 0, StepPhase::Converge, 100);
     let task = |service: &str, word: &str, node: &str, fresh| TaskLine {
         id: format!("task-{service}"),
         service: service.into(),
@@ -324,11 +324,11 @@ pub fn applied(mut state: State) -> State {
     });
     send(&mut state, Msg::ChangeStarted { cluster: ClusterId::FIRST, plan: plan.unwrap(), change: CHANGE.into() });
     let units = match state.screens.last() {
-        Some(OpenScreen::Change(_)) => state.model.clusters[ClusterId::FIRST].local_changes[0].plan.units.len(),
+        Some(OpenScreen::Change(_)) => state.model.clusters[ClusterId::FIRST].local_changes[0].plan.steps.len(),
         other => panic!("{other:?}"),
     };
     let by = "root (sudo by ops, ssh from 10.0.0.7) on mgr-1".to_owned();
-    event(&mut state, ChangeEventKind::Begun { seq: 1, by, units: vec![UnitState::Untouched; units], post: None });
+    event(&mut state, ChangeEventKind::Begun { seq: 1, by, units: vec![StepState::Untouched; units], post: None });
     state
 }
 
@@ -345,7 +345,7 @@ pub fn event(state: &mut State, kind: ChangeEventKind) -> Vec<Effect> {
     )
 }
 
-fn phase(state: &mut State, unit: usize, phase: UnitStep, milliseconds: i64) {
+fn phase(state: &mut State, unit: usize, phase: StepPhase, milliseconds: i64) {
     pass(state, milliseconds);
     event(state, ChangeEventKind::Phase { unit, phase, direction: Direction::Forward });
 }
@@ -353,17 +353,17 @@ fn phase(state: &mut State, unit: usize, phase: UnitStep, milliseconds: i64) {
 /// The change with its first unit waiting for the new task.
 pub fn working(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
-    phase(&mut state, 1, UnitStep::Verify, 100);
+    phase(&mut state, 1, StepPhase::Verify, 100);
     at_work(&mut state, 1);
     state
 }
 
 /// Sends the events of a unit up to the wait for its new task.
 pub fn at_work(state: &mut State, unit: usize) {
-    phase(state, unit, UnitStep::Check, 100);
-    event(state, ChangeEventKind::Unit { unit, state: UnitState::Updating });
-    phase(state, unit, UnitStep::Update, 200);
-    phase(state, unit, UnitStep::Converge, 900);
+    phase(state, unit, StepPhase::Check, 100);
+    event(state, ChangeEventKind::Unit { unit, state: StepState::Updating });
+    phase(state, unit, StepPhase::Update, 200);
+    phase(state, unit, StepPhase::Converge, 900);
     let since = Some(Time(state.model.now.0 + 2000));
     let task = |slot, word: &str, fresh| TaskLine {
         id: format!("task-{word}"),
@@ -390,12 +390,12 @@ pub fn asking(width: u16, height: u16) -> State {
         &mut state,
         ChangeEventKind::Failed { unit: 1, why, hint: "look at its logs (l), then pin an image that starts".into() },
     );
-    event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::Failed });
-    for step in [UnitStep::Check, UnitStep::Update, UnitStep::Converge] {
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
+    for step in [StepPhase::Check, StepPhase::Update, StepPhase::Converge] {
         event(&mut state, ChangeEventKind::Phase { unit: 1, phase: step, direction: Direction::Back });
         pass(&mut state, 4000);
     }
-    event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::RolledBack });
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RolledBack });
     event(&mut state, ChangeEventKind::Asked { question: Question::Failed { unit: 1 } });
     state
 }
@@ -403,7 +403,7 @@ pub fn asking(width: u16, height: u16) -> State {
 /// The change with a new task that finds no node, waiting for an answer.
 pub fn stuck(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
-    phase(&mut state, 1, UnitStep::Verify, 100);
+    phase(&mut state, 1, StepPhase::Verify, 100);
     at_work(&mut state, 1);
     let text = "another client edited other parts of it meanwhile (Labels): these edits are kept".into();
     event(&mut state, ChangeEventKind::Noted { unit: 1, text });
@@ -434,9 +434,9 @@ pub fn done(width: u16, height: u16) -> State {
 
 /// Ends the change well after this unit, whose service is healthy then.
 pub fn finish(state: &mut State, unit: usize) {
-    phase(state, unit, UnitStep::Settle, 4000);
+    phase(state, unit, StepPhase::Settle, 4000);
     pass(state, 10_000);
-    event(state, ChangeEventKind::Unit { unit, state: UnitState::Done });
+    event(state, ChangeEventKind::Unit { unit, state: StepState::Done });
     event(state, ChangeEventKind::Ended { state: ChangeState::Done, text: "one service on another image".into() });
     let name = "storefront-n1-host-2";
     let well = One::new(name, &pinned(PG, '1'), 1).database("storefront", "n1").up("mgr-2", 10);
@@ -457,7 +457,7 @@ pub fn left(width: u16, height: u16) -> State {
     let units: Vec<_> = units.iter().map(|(service, member)| (*service, *member, old.as_str(), new.as_str())).collect();
     let mut seen = change("database/storefront", 1, ChangeState::Detached, 1, &units);
     if let Some(pinnace_core::world::Observation::ChangeSlot(slot)) = seen.first_mut() {
-        slot.labels.units = vec![UnitState::Done, UnitState::Updating, UnitState::Untouched];
+        slot.labels.units = vec![StepState::Done, StepState::Updating, StepState::Untouched];
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     has_image(&mut state, "storefront-n1-host-1", &new);

@@ -130,7 +130,7 @@ impl Someone {
             OperatorCommand::KeepAsIs => Ordered::KeepAsIs,
             OperatorCommand::Detach => Ordered::Detach,
         };
-        let progress = Progress::new(record.plan.units.len());
+        let progress = Progress::new(record.plan.steps.len());
         let admitted = admitted(Request::TakeOver {
             change: &change.as_str().into(),
             plan: &record.plan,

@@ -40,7 +40,7 @@ async fn put_in_force(operator: &Operator, group: &str, text: &str) {
     let (mut world, mut facts) = (cluster.world().await.unwrap(), pinnace_core::registry::Facts::default());
     let mut plan = cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await.unwrap().plan;
     plan.findings.clear();
-    plan.units.clear();
+    plan.steps.clear();
     plan.id = pinnace_core::plan::identity(&plan);
     super::admission::carried_out(operator, plan).await.unwrap();
 }

@@ -32,7 +32,7 @@ pub struct Step {
     /// The hosts that the service's tasks run on, or would run on, joined by commas.
     pub hosts: String,
     /// Whether the step is taken, and in which role.
-    pub action: UnitAction,
+    pub action: StepAction,
     /// The reasons for the action, one sentence each.
     pub reasons: Vec<String>,
     /// The side effects, one sentence each, the most important first.
@@ -62,7 +62,7 @@ trait Describe {
     fn target(&self) -> Target<'_>;
 
     /// Returns the word for a step that is taken: `scale`, `drain`.
-    fn label(&self, action: UnitAction) -> &'static str;
+    fn label(&self, action: StepAction) -> &'static str;
 
     /// Returns the value before and after in words; `image` words an image reference.
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values;
@@ -237,7 +237,7 @@ pub struct ImageRecord {
 
 impl Step {
     /// Creates a step without reasons, notes or an effect on tasks.
-    pub fn new(name: &str, action: UnitAction, kind: StepKind) -> Self {
+    pub fn new(name: &str, action: StepAction, kind: StepKind) -> Self {
         Self {
             name: name.to_owned(),
             member: name.to_owned(),
@@ -301,7 +301,7 @@ impl Step {
 
     /// Describes the effect on tasks in a few words; empty if the step changes nothing.
     pub fn describe_effect(&self) -> String {
-        if self.action == UnitAction::None { String::new() } else { self.described().effect(self) }
+        if self.action == StepAction::None { String::new() } else { self.described().effect(self) }
     }
 
     /// Returns the words for its tasks while it is taken in a direction.
@@ -313,7 +313,7 @@ impl Step {
     /// without its registry, a finding says it already.
     pub fn notable_lands(&self) -> Option<&[CandidateNode]> {
         let lands = self.service()?.lands;
-        let is_news = lands.iter().any(|land| land.ran) || self.action == UnitAction::Rollback;
+        let is_news = lands.iter().any(|land| land.ran) || self.action == StepAction::Rollback;
         (is_news && !lands.is_empty() && self.image().is_none_or(|image| image.unchecked.is_none())).then_some(lands)
     }
 
@@ -358,7 +358,7 @@ impl Step {
 /// Whether a step is taken, and in which role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum UnitAction {
+pub enum StepAction {
     /// No change; the service stays as it is.
     None,
     /// A rollback to what the service had before. Stored edits of pins and redeploys can have it too, for an image that ran
@@ -372,7 +372,7 @@ pub enum UnitAction {
     Blocked,
 }
 
-impl UnitAction {
+impl StepAction {
     /// Returns whether the action posts an update of the service.
     pub fn is_active(self) -> bool {
         matches!(self, Self::Rollback | Self::Update)
@@ -410,7 +410,7 @@ impl SpecImage {
     }
 }
 
-/// The effect of a unit on the tasks of its service.
+/// The effect of a step on the tasks of its service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TaskImpact {
     /// The number of tasks that are replaced.
@@ -456,7 +456,7 @@ fn is_zero(value: &u64) -> bool {
     *value == 0
 }
 
-/// A node that may run a unit's tasks.
+/// A node that may run a step's tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CandidateNode {
     /// The node's host name.

@@ -11,7 +11,7 @@ struct Scarcity {
     blocks: Vec<u128>,
 }
 
-/// The unit of the shares of a demand.
+/// The step of the shares of a demand.
 const WHOLE: u128 = 1_000_000_000;
 
 impl NodeLoads<'_> {

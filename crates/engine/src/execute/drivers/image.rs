@@ -10,13 +10,13 @@ use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, UnitStep, overtaken};
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, overtaken};
 use pinnace_core::check::{planned_update, refusal};
 use pinnace_core::finding::Severity;
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
-use pinnace_core::journal::{Direction, UnitState};
-use pinnace_core::plan::{CredentialOrigin, ImageStep, UnitAction, assess_image};
+use pinnace_core::journal::{Direction, StepState};
+use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_image};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::LookupError;
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
@@ -41,15 +41,15 @@ impl SpecEditor for ImageStep {
     /// is looked up for a rollback, or for an update that is already in the spec.
     async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         let Turn { at, step, direction } = turn;
-        if direction == Direction::Back || step.action != UnitAction::Update {
+        if direction == Direction::Back || step.action != StepAction::Update {
             return Ok(None);
         }
         let has_landed = |now: ServiceRevision| now.fields(turn) == EditedFieldsState::Target;
-        if run.state_of(at) != UnitState::Untouched && spec_edit::read(self, run, &mut 0).await?.is_none_or(has_landed)
+        if run.state_of(at) != StepState::Untouched && spec_edit::read(self, run, &mut 0).await?.is_none_or(has_landed)
         {
             return Ok(None);
         }
-        run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Verify, direction });
+        run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Verify, direction });
         let Ok(image) = ImageRef::parse(&self.to.image) else { return Ok(None) };
         let fact = service::look_up(&run.cluster, &image).await;
         let Some(why) = fact.failed() else { return Ok(None) };

@@ -11,7 +11,7 @@ use futures_util::future::{BoxFuture, FutureExt as _, ok};
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 use crate::docker::{Docker, DockerError};
-use pinnace_core::journal::{Direction, UnitState, UpdateIntent};
+use pinnace_core::journal::{Direction, StepState, UpdateIntent};
 use pinnace_core::plan::{Step, StepKind};
 
 /// A step of the running change, and the direction in which it is taken.
@@ -57,7 +57,7 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
 impl ChangeRun {
     /// Takes a step, or takes it back.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
-        let Some(step) = self.record.plan.units.get(at).cloned() else { return Ok(()) };
+        let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
         // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
         if self.doubt.is_some_and(|post| post.unit != at || post.direction != direction) {
             self.settle_doubt().await?;
@@ -68,7 +68,7 @@ impl ChangeRun {
     /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.
     pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
         let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
-        let Some(step) = self.record.plan.units.get(at).cloned() else { return Ok(false) };
+        let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(false) };
         let landed = driver(&step).fence(self, Turn { at, step: &step, direction }, index).await?;
         self.doubt = None;
         Ok(landed)
@@ -77,7 +77,7 @@ impl ChangeRun {
     /// Marks the finished steps whose results were lost since: with them the change cannot end as done. The order that follows
     /// passes them.
     pub(super) async fn find_reversed(&mut self) -> Result<(), LeaseLost> {
-        let done = self.record.plan.active().filter(|(at, _)| self.state_of(*at) == UnitState::Done);
+        let done = self.record.plan.active().filter(|(at, _)| self.state_of(*at) == StepState::Done);
         for (at, step) in done.map(|(at, step)| (at, step.clone())).collect::<Vec<_>>() {
             driver(&step).recheck(self, Turn { at, step: &step, direction: Direction::Forward }).await?;
         }

@@ -8,7 +8,7 @@ use super::spec_edit::{Revision, SpecEditor};
 use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
-use pinnace_core::change::{UnitVerdict, node_overtaken};
+use pinnace_core::change::{Verdict, node_overtaken};
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::{EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, assess_node, removal_obstacle};
@@ -120,7 +120,7 @@ impl SpecEditor for NodeStep {
         watch.show(run, look.lines(), String::new(), &verdict);
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), now);
         match verdict {
-            UnitVerdict::Converged => {
+            Verdict::Converged => {
                 watch.moves_on(run, String::new(), now);
                 if look.is_drain() {
                     if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
@@ -130,12 +130,12 @@ impl SpecEditor for NodeStep {
                 }
                 Some(WatchEnd::Converged)
             }
-            UnitVerdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, now),
-            UnitVerdict::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
+            Verdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, now),
+            Verdict::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
             // The engine never undoes a change of a node.
-            UnitVerdict::Failed { why }
-            | UnitVerdict::RolledBackByEngine { why }
-            | UnitVerdict::PausedWithoutFault { why } => Some(WatchEnd::Failed(Problem::new(why, ""))),
+            Verdict::Failed { why } | Verdict::RolledBackByEngine { why } | Verdict::PausedWithoutFault { why } => {
+                Some(WatchEnd::Failed(Problem::new(why, "")))
+            }
         }
     }
 }

@@ -11,8 +11,8 @@ use crate::cluster::Cluster;
 use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, TaskFilter, UpdateCredentials};
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{
-    AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, TaskLine, UnitObservation, UnitProgress,
-    UnitVerdict, cause, meddled,
+    AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, ServiceObservation, StepProgress, TaskLine,
+    Verdict, cause, meddled,
 };
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
@@ -143,8 +143,8 @@ impl Reading {
         }
         let service = &self.revision.service;
         let engine_goes_back = service.policy.on_failure == FailureAction::Rollback && direction == Direction::Forward;
-        let is_told = |step: &UnitProgress| step.notes.iter().any(|note| note.contains(MEDDLED));
-        if !run.progress.units.get(at).is_some_and(is_told) {
+        let is_told = |step: &StepProgress| step.notes.iter().any(|note| note.contains(MEDDLED));
+        if !run.progress.steps.get(at).is_some_and(is_told) {
             watch.note(run, meddled(service, engine_goes_back));
         }
     }
@@ -191,8 +191,8 @@ impl ServiceMemory {
         watch: &mut Watch<'_>,
         seen: &'a Reading,
         aim: Aim<'a>,
-    ) -> UnitObservation<'a> {
-        let look = UnitObservation {
+    ) -> ServiceObservation<'a> {
+        let look = ServiceObservation {
             service: &seen.revision.service,
             tasks: &seen.tasks,
             nodes: &seen.nodes,
@@ -206,7 +206,7 @@ impl ServiceMemory {
             steady: Duration::ZERO,
         };
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), seen.now);
-        let look = UnitObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
+        let look = ServiceObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
         watch.policy_wait = look.policy_wait();
         // The engine pauses once for each batch of a one-shot.
         let has_completed = |task: &&Task| task.state == TaskState::Complete && watch.up.value.contains(&task.id);
@@ -229,25 +229,25 @@ impl ServiceMemory {
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
         seen: &Reading,
-        verdict: UnitVerdict,
+        verdict: Verdict,
     ) -> Option<WatchEnd> {
         match verdict {
-            UnitVerdict::Converged => {
+            Verdict::Converged => {
                 watch.moves_on(run, String::new(), seen.now);
                 let has_settled = watch.has_settled::<ServiceRevision>(run, &seen.revision.service.id, seen.now).await;
                 has_settled.then_some(WatchEnd::Converged)
             }
-            UnitVerdict::Failed { why } => {
+            Verdict::Failed { why } => {
                 let mut problem = failure(self.with_first(why));
                 if watch.has_arrived() {
                     problem.why.push_str("; it was running before");
                 }
                 Some(WatchEnd::Failed(problem))
             }
-            UnitVerdict::PausedWithoutFault { why } => self.continue_rollout(run, watch, seen, why).await,
-            UnitVerdict::RolledBackByEngine { why } => Some(WatchEnd::RolledBackByEngine(self.with_first(why))),
-            UnitVerdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
-            UnitVerdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, seen.now),
+            Verdict::PausedWithoutFault { why } => self.continue_rollout(run, watch, seen, why).await,
+            Verdict::RolledBackByEngine { why } => Some(WatchEnd::RolledBackByEngine(self.with_first(why))),
+            Verdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
+            Verdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, seen.now),
         }
     }
 
@@ -304,8 +304,8 @@ impl ServiceMemory {
 pub(super) fn show(
     run: &mut ChangeRun,
     watch: &Watch<'_>,
-    look: &UnitObservation<'_>,
-    verdict: &UnitVerdict,
+    look: &ServiceObservation<'_>,
+    verdict: &Verdict,
     is_target: impl Fn(&Task) -> bool,
 ) {
     let mut tasks: Vec<&Task> = look.tasks.iter().collect();

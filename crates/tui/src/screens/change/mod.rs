@@ -14,8 +14,8 @@ use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::failed_here;
 use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::image::image_at;
-use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, UnitState};
-use pinnace_core::plan::{Plan, Scope, Step, TaskForecast, UnitAction, Values};
+use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
+use pinnace_core::plan::{Plan, Scope, Step, StepAction, TaskForecast, Values};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -40,16 +40,16 @@ use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDial
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, FooterPlace, Intent, News, Resolution, Screen, local_if, resolve_common};
 
-/// The state of the change screen: which change it shows, and the chosen unit.
+/// The state of the change screen: which change it shows, and the chosen step.
 #[derive(Clone, Debug)]
 pub struct ChangeScreenState {
     pub cluster: ClusterId,
     pub group: GroupKey,
     /// The change shown.
     pub id: ChangeKey,
-    /// The index of the unit that the operator chose; `None` follows the unit that needs attention.
+    /// The index of the step that the operator chose; `None` follows the step that needs attention.
     pub unit: Option<usize>,
-    /// The log of the first task that failed in that unit.
+    /// The log of the first task that failed in that step.
     pub failed: Option<FailedTaskLog>,
     /// The operator's reason for taking the change over; may be empty.
     pub why: String,
@@ -58,7 +58,7 @@ pub struct ChangeScreenState {
 }
 
 impl ChangeScreenState {
-    /// Makes the screen of a change, which follows the unit that needs attention.
+    /// Makes the screen of a change, which follows the step that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
         Self { cluster, group, id, unit: None, failed: None, why: String::new(), named: None }
     }
@@ -118,16 +118,16 @@ pub struct ShownChange<'a> {
     pub history: &'a GroupHistory,
     /// The offset of local time in seconds east of UTC.
     pub offset: i32,
-    /// The units whose services another client changed, before they began or after they ended.
+    /// The steps whose services another client changed, before they began or after they ended.
     pub edited: BTreeSet<usize>,
-    /// The units whose services have the other value than the journal says, if nobody carries the change out.
+    /// The steps whose services have the other value than the journal says, if nobody carries the change out.
     pub contradicted: BTreeSet<usize>,
     /// The ids of the services that needed attention when this console requested the change.
     pub troubled_before: Option<&'a BTreeSet<ServiceId>>,
 }
 
 impl ShownChange<'_> {
-    /// Returns the unit that needs attention: the one a question is about, else the one in progress, the first
+    /// Returns the step that needs attention: the one a question is about, else the one in progress, the first
     /// that failed or was superseded, the first with a phase that has not ended, or the first active one.
     pub(crate) fn focus(&self) -> Option<usize> {
         if let Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }) =
@@ -135,10 +135,10 @@ impl ShownChange<'_> {
         {
             return Some(unit);
         }
-        let at = |wanted: &dyn Fn(UnitState) -> bool| self.progress.units.iter().position(|unit| wanted(unit.state));
-        at(&|state| matches!(state, UnitState::Updating | UnitState::RollingBack))
-            .or_else(|| at(&|state| matches!(state, UnitState::Failed | UnitState::Superseded)))
-            .or_else(|| self.progress.units.iter().position(|unit| !unit.phases.is_empty() && unit.ended.is_none()))
+        let at = |wanted: &dyn Fn(StepState) -> bool| self.progress.steps.iter().position(|unit| wanted(unit.state));
+        at(&|state| matches!(state, StepState::Updating | StepState::RollingBack))
+            .or_else(|| at(&|state| matches!(state, StepState::Failed | StepState::Superseded)))
+            .or_else(|| self.progress.steps.iter().position(|unit| !unit.phases.is_empty() && unit.ended.is_none()))
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
     }
 
@@ -162,11 +162,11 @@ impl ShownChange<'_> {
         if let Some(known) = self.troubled_before {
             return known.contains(service);
         }
-        let mut units = self.plan.into_iter().flat_map(|plan| &plan.units);
-        units.any(|unit| {
+        let mut steps = self.plan.into_iter().flat_map(|plan| &plan.steps);
+        steps.any(|step| {
             let was_failing = |task: &TaskForecast| task.service_id == *service && task.was_failing;
-            unit.service().is_some_and(|of| of.id == service && of.fared.failed)
-                || unit.forecast().iter().any(was_failing)
+            step.service().is_some_and(|of| of.id == service && of.fared.failed)
+                || step.forecast().iter().any(was_failing)
         })
     }
 
@@ -187,7 +187,7 @@ impl ShownChange<'_> {
 
 /// Returns whether a plan brings any service back to what it ran before, and not to what a rollback replaced.
 fn returns(plan: &Plan) -> bool {
-    plan.active().any(|(_, unit)| unit.action == UnitAction::Rollback && !unit.undoes_rollback())
+    plan.active().any(|(_, step)| step.action == StepAction::Rollback && !step.undoes_rollback())
 }
 
 /// Returns whether an order differs from keeping everything as it is: if nothing is left to update or to roll back, it only
@@ -258,8 +258,8 @@ impl Screen for ChangeScreenState {
             seen => seen.as_ref().and_then(|seen| seen.plan).map(FixSource::Plan).ok_or(Unavailable::Reading),
         };
         let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
-        match self.unit.or(seen.focus()).and_then(|at| plan.units.get(at)) {
-            Some(unit) => selection.with_step(one, unit).with_image_after(plan, unit),
+        match self.unit.or(seen.focus()).and_then(|at| plan.steps.get(at)) {
+            Some(step) => selection.with_step(one, step).with_image_after(plan, step),
             None => selection,
         }
     }
@@ -280,7 +280,7 @@ impl Screen for ChangeScreenState {
             Action::ResumeKeep => self.resolve_order(model, action, OperatorCommand::KeepAsIs),
             Action::Stop => check_order(model, self, OperatorCommand::Stop).map(|()| Intent::Local(action)),
             Action::NextTrouble | Action::PreviousTrouble => local_if(
-                seen()?.progress.units.iter().any(|unit| unit.failure.is_some()),
+                seen()?.progress.steps.iter().any(|step| step.failure.is_some()),
                 action,
                 Unavailable::NothingWrong,
             ),
@@ -291,7 +291,7 @@ impl Screen for ChangeScreenState {
 
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         let Some(seen) = shown(model, self) else { return ActionOutcome::NotMine };
-        let (focus, units) = (self.unit.or(seen.focus()).unwrap_or(0), seen.progress.units.len());
+        let (focus, steps) = (self.unit.or(seen.focus()).unwrap_or(0), seen.progress.steps.len());
         match action {
             Action::Stop => stop(model, self, effects),
             Action::Details => return ActionOutcome::show(unit_text(model, self)),
@@ -304,12 +304,12 @@ impl Screen for ChangeScreenState {
                 copy(model, &id, effects);
             }
             Action::NextTrouble | Action::PreviousTrouble => {
-                let failed = |at: &usize| seen.progress.units.get(*at).is_some_and(|unit| unit.failure.is_some());
-                self.unit = (1..=units).map(|step| (focus + step) % units).find(failed).or(self.unit);
+                let failed = |at: &usize| seen.progress.steps.get(*at).is_some_and(|unit| unit.failure.is_some());
+                self.unit = (1..=steps).map(|step| (focus + step) % steps).find(failed).or(self.unit);
             }
             _ => {
                 let page = usize::from(model.body().height) / 3;
-                let Some(at) = motion::moved(action, focus, units, page) else { return ActionOutcome::NotMine };
+                let Some(at) = motion::moved(action, focus, steps, page) else { return ActionOutcome::NotMine };
                 self.unit = Some(at);
             }
         }
@@ -380,11 +380,11 @@ impl Screen for ChangeScreenState {
             return;
         }
         // The log of the first failed task is requested once there is one, unless it was read before.
-        let is_new = |unit: &usize| self.failed.as_ref().is_none_or(|known| known.unit != *unit);
-        let Some(unit) = failed_unit(model, self).filter(is_new) else { return };
-        if let Some(kept) = model.clusters[self.cluster].failed_logs.find(&self.id, unit) {
+        let is_new = |step: &usize| self.failed.as_ref().is_none_or(|known| known.unit != *step);
+        let Some(step) = failed_unit(model, self).filter(is_new) else { return };
+        if let Some(kept) = model.clusters[self.cluster].failed_logs.find(&self.id, step) {
             self.failed = Some(kept.clone());
-        } else if let Some(log) = first_failed(model, self, unit) {
+        } else if let Some(log) = first_failed(model, self, step) {
             effects.push(Effect::ReadTaskLog { cluster: self.cluster, task: log.task.clone() });
             self.failed = Some(log);
         }
@@ -460,7 +460,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
         _ if order == OperatorCommand::RollBack => "Roll this change back?".to_owned(),
         (Some(Put::Failed { unit } | Put::Superseded { unit } | Put::Stuck { unit }), _) => {
-            let unit = seen.plan.and_then(|plan| plan.units.get(*unit)).map(Step::short_name).unwrap_or_default();
+            let unit = seen.plan.and_then(|plan| plan.steps.get(*unit)).map(Step::short_name).unwrap_or_default();
             format!("Continue past {unit}?")
         }
         _ => "Continue?".to_owned(),
@@ -483,8 +483,8 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
 /// Returns the images that undoing a rollback would bring back, and that failed in their services.
 fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
     let world = &model.clusters[screen.cluster].world;
-    let units = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
-    let failed = units.filter(|unit| {
+    let steps = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
+    let failed = steps.filter(|unit| {
         let service = world.services.get(unit.id);
         service.is_some_and(|service| failed_here(world, &screen.group, service, &unit.from.image))
     });
@@ -516,12 +516,12 @@ fn resumed(seen: &ShownChange<'_>, change: &ChangeId, now: pinnace_core::time::T
     let plan = seen.plan?.clone();
     let progress = seen
         .entry
-        .map_or_else(|| seen.progress.clone().into_owned(), |entry| Progress::of_slot(&entry.slot, plan.units.len()));
+        .map_or_else(|| seen.progress.clone().into_owned(), |entry| Progress::of_slot(&entry.slot, plan.steps.len()));
     let stage = ChangeStage::TakingOver { change: change.to_owned() };
     Some(LocalChange::new(Box::new(plan), stage, progress, now))
 }
 
-/// Requests a stop after the current unit; the second time, gives the change up in this console.
+/// Requests a stop after the current step; the second time, gives the change up in this console.
 fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>) {
     let (cluster, one) = (screen.cluster, &mut model.clusters[screen.cluster]);
     let Some(local) = one.local_change(&screen.id) else { return };
@@ -549,7 +549,7 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
         // After this console gave the change up, only the journal knows what other clients do with it.
         let progress = match entry.filter(|_| given_up) {
-            Some(entry) => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.units.len())),
+            Some(entry) => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.steps.len())),
             None => Cow::Borrowed(&local.progress),
         };
         let (plan, stage) = (Some(&*local.plan), Some(&local.stage));
@@ -572,8 +572,8 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     }
     let entry = entry?;
     let plan = entry.record.as_ref().map(|record| &record.plan);
-    let units = plan.map_or(entry.slot.labels.units.len(), |plan| plan.units.len());
-    let progress = Cow::Owned(Progress::of_slot(&entry.slot, units));
+    let steps = plan.map_or(entry.slot.labels.units.len(), |plan| plan.steps.len());
+    let progress = Cow::Owned(Progress::of_slot(&entry.slot, steps));
     let edited = edited_by_others(plan, &progress, &cluster.world);
     // While somebody carries the change out, the lists may be older than its journal.
     let is_abandoned = entry.missing_owner().is_some();
@@ -592,18 +592,18 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     })
 }
 
-/// Returns the index of the unit under the cursor, if tasks of it may have failed.
+/// Returns the index of the step under the cursor, if tasks of it may have failed.
 fn failed_unit(model: &Model, screen: &ChangeScreenState) -> Option<usize> {
     let seen = shown(model, screen)?;
-    let unit = screen.unit.or(seen.focus())?;
-    let progress = seen.progress.units.get(unit)?;
-    (!matches!(progress.state, UnitState::Untouched | UnitState::Done)).then_some(unit)
+    let step = screen.unit.or(seen.focus())?;
+    let progress = seen.progress.steps.get(step)?;
+    (!matches!(progress.state, StepState::Untouched | StepState::Done)).then_some(step)
 }
 
-/// Returns the first known task that ran and failed with the image that the unit brings.
+/// Returns the first known task that ran and failed with the image that the step brings.
 fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Option<FailedTaskLog> {
     let seen = shown(model, screen)?;
-    let planned = seen.plan?.units.get(unit)?.service()?;
+    let planned = seen.plan?.steps.get(unit)?.service()?;
     let began = seen.progress.begun;
     let world = &model.clusters[screen.cluster].world;
     let is_its = |task: &&Task| {
@@ -622,26 +622,26 @@ fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Optio
 pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<TextDialog> {
     let seen = shown(model, screen)?;
     let at = screen.unit.or(seen.focus()).unwrap_or(0);
-    let unit = seen.progress.units.get(at)?;
+    let step = seen.progress.steps.get(at)?;
     let mut lines = Vec::new();
-    let planned = seen.plan.and_then(|plan| plan.units.get(at));
+    let planned = seen.plan.and_then(|plan| plan.steps.get(at));
     if let Some(planned) = planned {
         let Values { from, to } = planned.values(clean);
         lines.extend([format!("from     {from}"), format!("to       {to}")]);
     }
-    lines.push(format!("state    {}", unit.state.label()));
-    if let Some(Problem { why, hint }) = &unit.failure {
+    lines.push(format!("state    {}", step.state.label()));
+    if let Some(Problem { why, hint }) = &step.failure {
         lines.extend([format!("failed   {}", clean(why)), format!("hint     {}", clean(hint))]);
     }
-    for (name, text) in [("engine", &unit.update), ("pending", &unit.waits)] {
+    for (name, text) in [("engine", &step.update), ("pending", &step.waits)] {
         if !text.is_empty() {
             lines.push(format!("{name:<8} {}", clean(text)));
         }
     }
-    for task in &unit.tasks {
+    for task in &step.tasks {
         lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
-    let title = planned.map_or_else(|| format!("unit {}", at + 1), |unit| clean(&unit.name));
+    let title = planned.map_or_else(|| format!("unit {}", at + 1), |step| clean(&step.name));
     Some(TextDialog { title, lines, top: 0 })
 }

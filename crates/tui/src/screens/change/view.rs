@@ -1,9 +1,9 @@
-//! The view of a change: its outcome or open question, then a line per unit
-//! with its steps, and the current unit's tasks.
+//! The view of a change: its outcome or open question, then a line per step
+//! with its steps, and the current step's tasks.
 //!
 //! ```text
-//!  change of database storefront · 17.9-…-2@1f2e                                        1 of 2 units · 00:31
-//!  ━━━━━━━━━━━━━━━━━━━━─────────────────  62 % · 1 of 2 new tasks running · the last unit took 00:19
+//!  change of database storefront · 17.9-…-2@1f2e                                        1 of 2 steps · 00:31
+//!  ━━━━━━━━━━━━━━━━━━━━─────────────────  62 % · 1 of 2 new tasks running · the last step took 00:19
 //!  ● 1  n1 on host-2   17.9 → 18.3@ab12   ✓ check 0.2s  ✓ update 02:15:01  ◐ converge 00:24  · settle
 //! ```
 
@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use pinnace_core::change::{OperatorCommand, Question, stuck};
 use pinnace_core::image::image_at;
-use pinnace_core::journal::UnitState;
-use pinnace_core::plan::{NodeAction, Step, UnitAction, plural};
+use pinnace_core::journal::StepState;
+use pinnace_core::plan::{NodeAction, Step, StepAction, plural};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
@@ -54,8 +54,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let (area, details) = unit_details::parts(area, model, &screen.group);
     let page = ChangeView::new(area, model, theme, screen, &seen);
     let focus = page.focus().unwrap_or(0);
-    if let Some((plan, unit)) = seen.plan.and_then(|plan| Some((plan, plan.units.get(focus)?))) {
-        unit_details::view(frame, details, theme, |lines| page.details(lines, plan, (focus, unit)));
+    if let Some((plan, step)) = seen.plan.and_then(|plan| Some((plan, plan.steps.get(focus)?))) {
+        unit_details::view(frame, details, theme, |lines| page.details(lines, plan, (focus, step)));
     }
     draw(frame, area, 0, &page.title());
     if let Some(bar) = page.bar() {
@@ -105,8 +105,8 @@ impl<'a> ChangeView<'a> {
     }
 
     fn does(&self, at: usize) -> bool {
-        let unit = self.seen.plan.and_then(|plan| plan.units.get(at));
-        unit.is_none_or(|unit| matches!(unit.action, UnitAction::Rollback | UnitAction::Update))
+        let step = self.seen.plan.and_then(|plan| plan.steps.get(at));
+        step.is_none_or(|step| matches!(step.action, StepAction::Rollback | StepAction::Update))
     }
 
     /// Returns the noun for what the change edits.
@@ -114,21 +114,21 @@ impl<'a> ChangeView<'a> {
         if self.screen.group.kind == GroupKind::Nodes { "node" } else { "service" }
     }
 
-    /// Returns the number of units that post an update.
+    /// Returns the number of steps that post an update.
     fn active(&self) -> usize {
-        (0..self.seen.progress.units.len()).filter(|at| self.does(*at)).count()
+        (0..self.seen.progress.steps.len()).filter(|at| self.does(*at)).count()
     }
 
     /// Returns whether the change drains a node.
     fn drains(&self) -> bool {
-        self.seen.plan.is_some_and(|plan| plan.units.iter().any(|unit| unit.node_action() == Some(NodeAction::Drain)))
+        self.seen.plan.is_some_and(|plan| plan.steps.iter().any(|step| step.node_action() == Some(NodeAction::Drain)))
     }
 
-    /// Builds the title line: group, target images, units done, and running time.
+    /// Builds the title line: group, target images, steps done, and running time.
     fn title(&self) -> Line<'static> {
         let progress = &self.seen.progress;
         let all = self.active();
-        let done = progress.units.iter().filter(|unit| unit.state == UnitState::Done).count();
+        let done = progress.steps.iter().filter(|step| step.state == StepState::Done).count();
         let group = &self.screen.group;
         let mut text =
             if all == 0 { "no units".to_owned() } else { format!("{done} of {all} {}", plural(all, "unit")) };
@@ -223,15 +223,15 @@ impl<'a> ChangeView<'a> {
             return lines;
         };
         let unit = |at: &usize| {
-            let unit = self.seen.plan.and_then(|plan| plan.units.get(*at));
+            let unit = self.seen.plan.and_then(|plan| plan.steps.get(*at));
             unit.map_or_else(|| format!("unit {}", at + 1), Step::short_name)
         };
         let runs = |at: &usize| {
-            let state = self.seen.progress.units.get(*at).map(|unit| unit.state);
-            let from = self.seen.plan.and_then(|plan| plan.units.get(*at));
+            let state = self.seen.progress.steps.get(*at).map(|unit| unit.state);
+            let from = self.seen.plan.and_then(|plan| plan.steps.get(*at));
             let from = from.map(|unit| unit.values(image_at).from);
             match (state, from) {
-                (Some(UnitState::RolledBack), Some(from)) => format!(" and was rolled back to {from}"),
+                (Some(StepState::RolledBack), Some(from)) => format!(" and was rolled back to {from}"),
                 _ => String::new(),
             }
         };
@@ -244,7 +244,7 @@ impl<'a> ChangeView<'a> {
             Question::RollbackFailed => "The rollback of at least one service failed.".to_owned(),
             Question::Stopped => "Stopped. Choose how to proceed.".to_owned(),
             Question::StepPause => {
-                let done = self.seen.progress.units.iter().filter(|unit| unit.state == UnitState::Done).count();
+                let done = self.seen.progress.steps.iter().filter(|unit| unit.state == StepState::Done).count();
                 let all = self.seen.plan.map_or(0, |plan| plan.active().count());
                 let verb = if done == 1 { "is" } else { "are" };
                 format!("{done} of {all} {} {verb} done. Continue with the next?", plural(all, "unit"))
@@ -254,7 +254,7 @@ impl<'a> ChangeView<'a> {
             matches!(question, Question::Failed { .. } | Question::RollbackFailed | Question::Superseded { .. });
         let sign = if failed { self.sign("✖", "x") } else { "?" };
         self.say(if failed { StyleRole::Failing } else { StyleRole::Waiting }, &format!("{sign} {text}"), &mut lines);
-        let said = |at: &usize| self.seen.progress.units.get(*at);
+        let said = |at: &usize| self.seen.progress.steps.get(*at);
         let told = match question {
             Question::Failed { unit } | Question::Superseded { unit } => {
                 said(unit).and_then(|unit| unit.failure.clone())
@@ -326,7 +326,7 @@ impl<'a> ChangeView<'a> {
         let progress = &self.seen.progress;
         let is_moving = self.seen.is_running() && progress.ended.is_none() && progress.asking.is_none();
         // What was reached is being undone.
-        let is_moving = is_moving && !progress.units.iter().any(|unit| unit.state == UnitState::RollingBack);
+        let is_moving = is_moving && !progress.steps.iter().any(|step| step.state == StepState::RollingBack);
         let plan = self.seen.plan.filter(|_| is_moving)?;
         let settle = Duration::from_secs(self.model.config.settings.settle_seconds.into());
         let advance = ChangeAdvance::of(plan, progress, (self.model.now, settle));
@@ -346,7 +346,7 @@ impl<'a> ChangeView<'a> {
         Some(pen.line())
     }
 
-    /// Returns the index of the unit whose tasks are listed.
+    /// Returns the index of the step whose tasks are listed.
     pub(crate) fn focus(&self) -> Option<usize> {
         self.screen.unit.or(self.seen.focus())
     }
@@ -356,20 +356,20 @@ impl<'a> ChangeView<'a> {
         if self.bar().is_some() { 3 } else { 2 }
     }
 
-    /// Builds the lines above the units: the outcome and the open question.
+    /// Builds the lines above the steps: the outcome and the open question.
     pub(crate) fn notes(&self) -> Vec<Line<'static>> {
         self.verdict().into_iter().chain(self.question()).collect()
     }
 
-    /// Lays the units out below this number of notes.
+    /// Lays the steps out below this number of notes.
     pub(crate) fn list(&self, area: Rect, notes: usize) -> UnitList {
         let above = self.first_row() + notes + usize::from(notes > 0);
         let above = u16::try_from(above).unwrap_or(2).min(area.height);
         let area = Rect { y: area.y + above, height: area.height - above, ..area };
         let (mut lines, mut units, focus) = (Vec::new(), Vec::new(), self.focus());
-        for (at, unit) in self.seen.progress.units.iter().enumerate() {
+        for (at, step) in self.seen.progress.steps.iter().enumerate() {
             let from = lines.len();
-            self.unit(at, unit, focus == Some(at), &mut lines);
+            self.unit(at, step, focus == Some(at), &mut lines);
             units.push(from..lines.len());
         }
         self.foot(&mut lines);
@@ -385,21 +385,21 @@ pub(crate) fn span(span: Duration) -> String {
     if seconds < 3600 { format!("{:02}:{:02}", seconds / 60, seconds % 60) } else { age(span) }
 }
 
-/// Returns the index of the unit under the cursor, and of the one in this row.
+/// Returns the index of the step under the cursor, and of the one in this row.
 pub(crate) fn item_at(model: &Model, screen: &ChangeScreenState, body: Rect, row: u16) -> Option<(usize, usize)> {
     let (area, _) = parts(body, model, &screen.group);
     let seen = shown(model, screen)?;
     let page = ChangeView::new(area, model, &model.config.theme, screen, &seen);
     let list = page.list(area, page.notes().len());
     let line = list.top + usize::from(row.checked_sub(list.area.y).filter(|row| *row < list.area.height)?);
-    Some((page.focus().unwrap_or(0), list.units.iter().position(|unit| unit.contains(&line))?))
+    Some((page.focus().unwrap_or(0), list.units.iter().position(|step| step.contains(&line))?))
 }
 
-/// The units of a change, laid out in lines.
+/// The steps of a change, laid out in lines.
 pub(crate) struct UnitList {
     pub area: Rect,
     pub lines: Vec<Line<'static>>,
-    /// The lines of each unit.
+    /// The lines of each step.
     pub units: Vec<Range<usize>>,
     /// The first line shown.
     pub top: usize,

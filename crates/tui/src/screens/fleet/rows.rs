@@ -429,8 +429,8 @@ fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetR
                 rows.push(FleetRow::Service(RowCache::row(view.cache, &service.id, lines, build)));
             }
         }
-        rows.extend(members.missing.iter().map(|(entry, unit)| {
-            let mut row = missing(view, group.key, entry, unit);
+        rows.extend(members.missing.iter().map(|(entry, step)| {
+            let mut row = missing(view, group.key, entry, step);
             row.lines = row.lines.min(lines);
             FleetRow::Service(Arc::new(row))
         }));

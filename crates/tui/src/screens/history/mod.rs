@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::id::ChangeId;
-use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, UnitState, UnwatchedTime};
+use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, StepState, UnwatchedTime};
 use pinnace_core::plan::{Plan, Scope, Step, Values};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -44,7 +44,7 @@ pub(crate) const HISTORY_SUMMARY: u16 = 2;
 pub struct HistoryRow<'a> {
     /// The change, or the event that no change explains.
     pub entry: TimelineEntry<'a>,
-    /// True if the change's units are shown below it.
+    /// True if the change's steps are shown below it.
     pub open: bool,
 }
 
@@ -52,8 +52,8 @@ impl HistoryRow<'_> {
     /// Returns the number of lines that the item takes.
     pub fn lines(&self) -> usize {
         let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
-        let units = change.record.as_ref().map_or(1, |record| record.plan.units.len().max(1));
-        1 + units + change.slot.labels.orders().len()
+        let steps = change.record.as_ref().map_or(1, |record| record.plan.steps.len().max(1));
+        1 + steps + change.slot.labels.orders().len()
     }
 
     /// Returns the identity of the entry.
@@ -93,11 +93,11 @@ fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
     }
     let Some(change) = entry.change() else { return false };
     let labels = &change.slot.labels;
-    let units = change.record.iter().flat_map(|record| &record.plan.units);
+    let steps = change.record.iter().flat_map(|record| &record.plan.steps);
     [labels.group.as_str(), &labels.why, &labels.sum, &change.slot.change].iter().any(|text| is_in(text))
-        || units
+        || steps
             .into_iter()
-            .any(|unit| unit.name.contains(word) || unit.service().is_some_and(|of| of.to.image.contains(word)))
+            .any(|step| step.name.contains(word) || step.service().is_some_and(|of| of.to.image.contains(word)))
 }
 
 /// The state of the history screen: the listed changes.
@@ -107,7 +107,7 @@ pub struct HistoryState {
     /// The range of changes listed.
     pub span: HistoryScope,
     pub filter: TextFilter,
-    /// The ids of the changes whose units are shown.
+    /// The ids of the changes whose steps are shown.
     pub open: BTreeSet<ChangeId>,
     /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
     pub(crate) chosen: Option<HistoryRowId>,
@@ -165,7 +165,7 @@ impl HistoryState {
         Self { cluster, span, filter, open: BTreeSet::new(), chosen, top: 0 }
     }
 
-    /// Makes the history of a whole cluster with the cursor on a change, and its units shown.
+    /// Makes the history of a whole cluster with the cursor on a change, and its steps shown.
     pub(crate) fn at_change(cluster: ClusterId, change: ChangeId) -> Self {
         let (open, chosen) = ([change.clone()].into(), Some(HistoryRowId::Change(change)));
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
@@ -250,28 +250,28 @@ impl Screen for HistoryState {
         let missing = match (entry, record) {
             (None, _) => Unavailable::NoRow,
             (Some(_), None) => Unavailable::Reading,
-            (Some(_), Some(record)) if record.plan.units.is_empty() => Unavailable::NothingPlanned,
+            (Some(_), Some(record)) if record.plan.steps.is_empty() => Unavailable::NothingPlanned,
             (Some(_), Some(_)) => Unavailable::NoService,
         };
         let mut selection = Selection::new(self.cluster, missing);
         selection.change = entry.map(|entry| entry.slot.change.clone());
         selection.group = entry.and_then(|entry| entry.slot.group());
-        let active: Vec<&Step> = record.iter().flat_map(|record| record.plan.active()).map(|(_, unit)| unit).collect();
-        let mut unit = active.first().copied();
+        let active: Vec<&Step> = record.iter().flat_map(|record| record.plan.active()).map(|(_, step)| step).collect();
+        let mut step = active.first().copied();
         match (&self.span, active.as_slice()) {
             (HistoryScope::Service(group, name), active) => {
                 let service = one.world.service_named(name);
                 let id = service.map(|service| service.id.clone()).unwrap_or_default();
                 selection = selection.with_service(one, &id, name);
                 selection.group.get_or_insert_with(|| group.clone());
-                unit = active.iter().copied().find(|unit| unit.name == *name).or(unit);
+                step = active.iter().copied().find(|step| step.name == *name).or(step);
             }
-            (_, [unit]) => selection = selection.with_step(one, unit),
+            (_, [step]) => selection = selection.with_step(one, step),
             _ => {}
         }
         let Some(record) = record else { return selection };
-        match unit.or(record.plan.units.first()) {
-            Some(unit) => selection.with_image_after(&record.plan, unit),
+        match step.or(record.plan.steps.first()) {
+            Some(step) => selection.with_image_after(&record.plan, step),
             None => selection,
         }
     }
@@ -481,15 +481,15 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
 
 /// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.
 fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
-    let is_touched = |(at, _): &(usize, &Step)| entry.unit_state(*at) != UnitState::Untouched;
+    let is_touched = |(at, _): &(usize, &Step)| entry.step_state(*at) != StepState::Untouched;
     let touched: BTreeMap<usize, &Step> = plan.active().filter(is_touched).collect();
     let mut lines = Vec::new();
-    for unit in touched.values() {
-        let Values { from, to } = unit.values(clean);
-        lines.extend([String::new(), clean(&unit.name), format!("  from   {from}"), format!("  to     {to}")]);
+    for step in touched.values() {
+        let Values { from, to } = step.values(clean);
+        lines.extend([String::new(), clean(&step.name), format!("  from   {from}"), format!("  to     {to}")]);
     }
-    let others = plan.units.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
-    let others: Vec<String> = others.map(|(_, unit)| clean(&unit.name)).collect();
+    let others = plan.steps.iter().enumerate().filter(|(at, _)| !touched.contains_key(at));
+    let others: Vec<String> = others.map(|(_, step)| clean(&step.name)).collect();
     if !others.is_empty() {
         lines.extend([String::new(), format!("untouched: {}", others.join(", "))]);
     }

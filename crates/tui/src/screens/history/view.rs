@@ -114,9 +114,9 @@ fn of_item<'a>(
     let mut lines = vec![table.line(&item.entry, theme)];
     let Some(change) = item.entry.change().filter(|_| item.open) else { return lines };
     match &change.record {
-        Some(record) if !record.plan.units.is_empty() => {
-            let units = record.plan.units.iter().enumerate();
-            lines.extend(units.map(|(at, unit)| unit_line(change, at, unit, model, theme, room)));
+        Some(record) if !record.plan.steps.is_empty() => {
+            let steps = record.plan.steps.iter().enumerate();
+            lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, theme, room)));
         }
         Some(_) => lines.push(note("no services in this change", theme, room)),
         None => lines.push(note(&unread(change, model), theme, room)),
@@ -128,7 +128,7 @@ fn of_item<'a>(
     lines
 }
 
-/// Explains why a change shows no units.
+/// Explains why a change shows no steps.
 fn unread(entry: &ChangeEntry, model: &Model) -> String {
     let mut histories = model.clusters.iter().flat_map(|(_, cluster)| cluster.world.histories());
     match histories.find_map(|history| history.unreadable(entry)) {
@@ -141,15 +141,15 @@ fn note(text: &str, theme: &Theme, room: usize) -> Line<'static> {
     plain_line(theme, room, 18, StyleRole::Dim, text)
 }
 
-fn unit_line(entry: &ChangeEntry, at: usize, unit: &Step, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
-    let unit_state = entry.unit_state(at);
-    let (sign, role) = symbols::unit(unit_state, ascii(model));
+fn unit_line(entry: &ChangeEntry, at: usize, step: &Step, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
+    let step_state = entry.step_state(at);
+    let (sign, role) = symbols::unit(step_state, ascii(model));
     let mut pen = LineBuilder::new(theme, room);
-    pen.gap(18).put(role, sign).gap(1).column(role, unit_state.label(), 13);
-    pen.column(StyleRole::Text, &middle(&unit.short_name(), 21), 22);
+    pen.gap(18).put(role, sign).gap(1).column(role, step_state.label(), 13);
+    pen.column(StyleRole::Text, &middle(&step.short_name(), 21), 22);
     let images = (pen.room().saturating_sub(3) / 2).min(40);
-    let Some(image) = unit.image() else {
-        let Values { from, to } = unit.values(clean);
+    let Some(image) = step.image() else {
+        let Values { from, to } = step.values(clean);
         pen.put(StyleRole::Dim, &from).gap(1).put(StyleRole::Dim, symbols::arrow(ascii(model))).gap(1);
         pen.put(StyleRole::Text, &to);
         return pen.line();

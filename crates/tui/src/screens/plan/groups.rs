@@ -80,7 +80,7 @@ impl PlanState {
         is_moved
     }
 
-    /// Moves the cursor over the units and findings of all groups; returns whether the action was a motion.
+    /// Moves the cursor over the steps and findings of all groups; returns whether the action was a motion.
     pub(crate) fn scroll(&mut self, action: Action, page: usize) -> bool {
         let Some(at) = motion::moved(action, self.at, self.len(), page) else { return false };
         let is_stuck = at == self.at;
@@ -107,7 +107,7 @@ impl PlanState {
 
     /// Moves to the next or the previous finding; after the last one to the first.
     pub(crate) fn next_finding(&mut self, forward: bool) {
-        let findings = |plan: &Self| plan.shown.plan.units.len()..plan.len();
+        let findings = |plan: &Self| plan.shown.plan.steps.len()..plan.len();
         let here = findings(self);
         let next = if forward { (self.at + 1).max(here.start) } else { self.at.wrapping_sub(1) };
         if here.contains(&next) {
@@ -138,7 +138,7 @@ impl PlanState {
         self.each().max_by_key(weight).unwrap_or(self)
     }
 
-    /// Returns whether applying leaves the whole group out: nothing is to do, or errors block every unit.
+    /// Returns whether applying leaves the whole group out: nothing is to do, or errors block every step.
     pub(crate) fn is_left_out(&self) -> bool {
         let plan: &Plan = &self.shown.plan;
         self.shown.wants.is_empty() && (plan.has_nothing_to_do() || is_blocked(plan))

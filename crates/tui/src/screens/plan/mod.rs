@@ -13,7 +13,7 @@ use pinnace_core::finding::{Code, Guess, Severity};
 use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, SavedPlan,
-    Scope, Step, StepKind, UnitAction, UpdateOrderOption, Values, identity, plan, plural,
+    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan, plural,
 };
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::sanitize::clean;
@@ -55,7 +55,7 @@ pub struct PlanState {
     pub(crate) read_warnings: usize,
     /// The acknowledgement that no registry confirms the images of a rollback.
     pub unchecked: AcknowledgementState,
-    /// The choice to pause after each unit.
+    /// The choice to pause after each step.
     pub stepping: PauseMode,
     /// The operator's options for the plan.
     pub options: PlanOptions,
@@ -63,9 +63,9 @@ pub struct PlanState {
     pub why: String,
     /// The name that the operator typed for the cluster.
     pub(crate) named: Option<String>,
-    /// The index of the chosen unit or finding; the findings follow the units.
+    /// The index of the chosen step or finding; the findings follow the steps.
     pub at: usize,
-    /// The indices of the units that the operator folded or unfolded, contrary to the default.
+    /// The indices of the steps that the operator folded or unfolded, contrary to the default.
     pub folded: BTreeSet<usize>,
     /// The queries that the staleness check of a complete plan still needs.
     pub second: BTreeSet<FactQuery>,
@@ -124,7 +124,7 @@ impl PlanState {
         Request::Apply { draft: &self.shown, freshness: &self.fresh }
     }
 
-    /// Returns what the operator has agreed to. That includes leaving blocked units out, which the last question names.
+    /// Returns what the operator has agreed to. That includes leaving blocked steps out, which the last question names.
     pub(crate) fn consent(&self) -> Consent {
         Consent {
             warnings: self.warnings == AcknowledgementState::Given,
@@ -182,7 +182,7 @@ impl PlanState {
             return;
         }
         self.fresh = Freshness::UpToDate;
-        self.at = self.shown.plan.units.iter().position(|unit| unit.action != UnitAction::None).unwrap_or(0);
+        self.at = self.shown.plan.steps.iter().position(|step| step.action != StepAction::None).unwrap_or(0);
         if self.needs_pauses() {
             self.stepping = PauseMode::On;
         }
@@ -195,7 +195,7 @@ impl PlanState {
     /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
     pub(crate) fn next_guess(&self) -> Option<&str> {
         let plan = &self.shown.plan;
-        let chosen = self.at.checked_sub(plan.units.len()).and_then(|at| plan.findings.get(at));
+        let chosen = self.at.checked_sub(plan.steps.len()).and_then(|at| plan.findings.get(at));
         let mut all = chosen.into_iter().chain(self.each().flat_map(|one| &one.shown.plan.findings));
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
@@ -205,31 +205,31 @@ impl PlanState {
         if self.fresh == Freshness::Incomplete { &self.shown.wants } else { &self.second }
     }
 
-    /// Moves the chosen unit by `by` positions; the order is part of the plan's id, so the id changes.
+    /// Moves the chosen step by `by` positions; the order is part of the plan's id, so the id changes.
     pub(crate) fn move_unit(&mut self, by: isize) {
-        let units = &mut self.shown.plan.units;
-        let Some(to) = self.at.checked_add_signed(by).filter(|to| *to < units.len() && self.at < units.len()) else {
+        let steps = &mut self.shown.plan.steps;
+        let Some(to) = self.at.checked_add_signed(by).filter(|to| *to < steps.len() && self.at < steps.len()) else {
             return;
         };
-        units.swap(self.at, to);
-        self.options.order = units.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
+        steps.swap(self.at, to);
+        self.options.order = steps.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
         self.shown.plan.id = identity(&self.shown.plan);
         self.at = to;
         self.folded.clear();
     }
 
-    /// Returns whether a unit's reasons and effects are shown; `is_short` is set if few units are listed.
+    /// Returns whether a step's reasons and effects are shown; `is_short` is set if few steps are listed.
     pub fn is_open(&self, at: usize, is_short: bool) -> bool {
-        let active = self.shown.plan.units.get(at).is_some_and(|unit| unit.action != UnitAction::None);
+        let active = self.shown.plan.steps.get(at).is_some_and(|step| step.action != StepAction::None);
         (active && is_short) != self.folded.contains(&at)
     }
 
-    /// Returns the number of cursor positions: units and findings.
+    /// Returns the number of cursor positions: steps and findings.
     pub fn len(&self) -> usize {
-        self.shown.plan.units.len() + self.shown.plan.findings.len()
+        self.shown.plan.steps.len() + self.shown.plan.findings.len()
     }
 
-    /// Returns whether the plan has neither units nor findings.
+    /// Returns whether the plan has neither steps nor findings.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -260,9 +260,9 @@ const CONFIRMED: Duration = Duration::from_secs(5);
 pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
     let mut images: BTreeSet<String> =
-        draft.plan.units.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
+        draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
     // The present image only says whether another one is the same build: what is known of it is good enough.
-    let present = draft.plan.units.iter().filter_map(Step::service).map(|of| &of.from.image);
+    let present = draft.plan.steps.iter().filter_map(Step::service).map(|of| &of.from.image);
     images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
     if let Goal::Pins { group, text, .. } = goal {
         images.extend(check::images(group, &pinnace_core::pins::read(text), &one.world, &one.facts).into_keys());
@@ -276,9 +276,9 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     }
 }
 
-/// Formats the plan as `docker` commands, one line for each active unit.
+/// Formats the plan as `docker` commands, one line for each active step.
 pub(crate) fn docker_lines(plan: &Plan) -> String {
-    let lines: Vec<_> = plan.active().map(|(_, unit)| unit.command()).collect();
+    let lines: Vec<_> = plan.active().map(|(_, step)| step.command()).collect();
     lines.join("\n")
 }
 
@@ -332,10 +332,10 @@ impl Screen for PlanState {
             if self.fresh == Freshness::Incomplete { Err(Unavailable::Reading) } else { Ok(FixSource::Plan(plan)) };
         let selection = Selection { fix, ..selection };
         let named = || {
-            let finding = plan.findings.get(self.at.checked_sub(plan.units.len())?)?;
-            plan.units.iter().find(|unit| finding.services.contains(&unit.name))
+            let finding = plan.findings.get(self.at.checked_sub(plan.steps.len())?)?;
+            plan.steps.iter().find(|unit| finding.services.contains(&unit.name))
         };
-        match plan.units.get(self.at).or_else(named).or(plan.units.first()) {
+        match plan.steps.get(self.at).or_else(named).or(plan.steps.first()) {
             Some(Step { kind: StepKind::Node(step), .. }) => {
                 Selection { node: Some(step.node.clone()), missing: Unavailable::NoService, ..selection }
             }
@@ -430,7 +430,7 @@ impl Screen for PlanState {
     }
 
     fn footer_place(&self, _: &Model, action: Action, is_possible: bool) -> FooterPlace {
-        // Errors block every unit, or there is nothing to do.
+        // Errors block every step, or there is nothing to do.
         let is_idle = || self.each().all(|one| is_blocked(&one.shown.plan) || one.is_left_out());
         match (action, is_possible) {
             (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
@@ -474,7 +474,7 @@ impl Screen for PlanState {
     }
 
     fn images(&self) -> Vec<String> {
-        self.shown.plan.units.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect()
+        self.shown.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {
@@ -492,7 +492,7 @@ impl Screen for PlanState {
 
 /// Returns the services with a task on a node that a plan drains.
 fn on_nodes(plan: &Plan) -> Vec<ServiceId> {
-    let tasks = plan.units.iter().flat_map(Step::forecast);
+    let tasks = plan.steps.iter().flat_map(Step::forecast);
     tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
@@ -545,24 +545,24 @@ fn save(screen: &PlanState, effects: &mut Vec<Effect>) {
     effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
 }
 
-/// Builds the text with all details of the chosen unit or finding.
+/// Builds the text with all details of the chosen step or finding.
 fn details(screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
-    let (title, lines) = match plan.units.get(screen.at) {
-        Some(unit) => {
-            let Values { from, to } = unit.values(clean);
+    let (title, lines) = match plan.steps.get(screen.at) {
+        Some(step) => {
+            let Values { from, to } = step.values(clean);
             let mut lines = vec![
-                format!("action   {}", plan.action_label(unit)),
+                format!("action   {}", plan.action_label(step)),
                 format!("from     {from}"),
                 format!("to       {to}"),
-                format!("member   {}", clean(&unit.member)),
-                format!("host     {}", clean(&unit.hosts)),
+                format!("member   {}", clean(&step.member)),
+                format!("host     {}", clean(&step.hosts)),
             ];
-            lines.extend(unit.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
-            lines.extend(unit.edits().iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
-            (clean(&unit.name), lines)
+            lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
+            lines.extend(step.edits().iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
+            (clean(&step.name), lines)
         }
-        None => match plan.findings.get(screen.at.saturating_sub(plan.units.len())) {
+        None => match plan.findings.get(screen.at.saturating_sub(plan.steps.len())) {
             Some(finding) => {
                 let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
                 (format!("{} {}", finding.severity, clean(&finding.code)), lines)
@@ -573,7 +573,7 @@ fn details(screen: &PlanState) -> Option<TextDialog> {
     Some(TextDialog { title, lines, top: 0 })
 }
 
-/// Returns the question before the plan is applied: if units are left out, or if the cluster is protected and nothing else was
+/// Returns the question before the plan is applied: if steps are left out, or if the cluster is protected and nothing else was
 /// asked.
 pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: bool) -> Option<Confirmation> {
     let mut lines = left_out(screen);
@@ -597,12 +597,12 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
 
 /// Lists the services that applying leaves out, in a line of text.
 fn left_out(screen: &PlanState) -> Vec<String> {
-    let units = screen.each().flat_map(|plan| &plan.shown.plan.units);
-    let blocked: Vec<_> = units.filter(|unit| unit.action == UnitAction::Blocked).collect();
+    let steps = screen.each().flat_map(|plan| &plan.shown.plan.steps);
+    let blocked: Vec<_> = steps.filter(|step| step.action == StepAction::Blocked).collect();
     if blocked.is_empty() {
         return Vec::new();
     }
-    let names = blocked.iter().map(|unit| clean(&unit.name)).collect::<Vec<_>>().join(", ");
+    let names = blocked.iter().map(|step| clean(&step.name)).collect::<Vec<_>>().join(", ");
     let count = blocked.len();
     vec![format!("Left out, because an error blocks {}: {names}", if count == 1 { "it" } else { "them" })]
 }

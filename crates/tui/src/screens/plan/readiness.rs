@@ -1,7 +1,7 @@
 //! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
-use pinnace_core::plan::{Goal, Plan, PlanKind, UnitAction, needs_stop_first};
+use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, needs_stop_first};
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::ConnectionState;
 
@@ -95,17 +95,17 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::MoveUnitDown | Action::MoveUnitUp if plan.kind == PlanKind::Nodes => {
             Err(Unavailable::Obstacle("the order of a plan for nodes is fixed".to_owned()))
         }
-        Action::MoveUnitUp if screen.at == 0 && plan.units.len() > 1 => {
+        Action::MoveUnitUp if screen.at == 0 && plan.steps.len() > 1 => {
             Err(Unavailable::Obstacle("it is the first unit already".to_owned()))
         }
-        Action::MoveUnitDown if screen.at + 1 == plan.units.len() && screen.at > 0 => {
+        Action::MoveUnitDown if screen.at + 1 == plan.steps.len() && screen.at > 0 => {
             Err(Unavailable::Obstacle("it is the last unit already".to_owned()))
         }
-        Action::MoveUnitDown | Action::MoveUnitUp if screen.at >= plan.units.len() => {
+        Action::MoveUnitDown | Action::MoveUnitUp if screen.at >= plan.steps.len() => {
             Err(Unavailable::Obstacle("the cursor is on a finding, which has no place in the order".to_owned()))
         }
         Action::MoveUnitDown | Action::MoveUnitUp => {
-            let moves = plan.units.iter().filter(|unit| unit.action != UnitAction::None).count();
+            let moves = plan.steps.iter().filter(|step| step.action != StepAction::None).count();
             if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) }
         }
         _ => Ok(()),
@@ -115,11 +115,11 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 /// Returns whether a plan replaces tasks of a service that needs the order stop-first.
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     let one = &model.clusters[screen.cluster];
-    let steps = screen.shown.plan.image_steps().filter(|placed| placed.step.action != UnitAction::None);
+    let steps = screen.shown.plan.image_steps().filter(|placed| placed.step.action != StepAction::None);
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 
-/// Returns whether errors block every unit of a plan, so that there is nothing to acknowledge or to apply.
+/// Returns whether errors block every step of a plan, so that there is nothing to acknowledge or to apply.
 pub(crate) fn is_blocked(plan: &Plan) -> bool {
-    plan.active().next().is_none() && plan.units.iter().any(|unit| unit.action == UnitAction::Blocked)
+    plan.active().next().is_none() && plan.steps.iter().any(|step| step.action == StepAction::Blocked)
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  plan 4f2c9a · database storefront                                                     up to date
-//!  1 service · 1 task restarts · pauses after each unit
+//!  1 service · 1 task restarts · pauses after each step
 //!
 //!    1  rollback  n1 on host-2   my-custom-image → 17.9-spock5.0.6-standard-2@1f2e
 //!         restarts 1 task …
@@ -18,7 +18,7 @@ use pinnace_core::history::describe;
 use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::{ImageStep, Plan, Step, UnitAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
 use ratatui::Frame;
@@ -32,17 +32,17 @@ use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, plain_line, select, window};
-use crate::widgets::unit_details::{self, UnitView, add_present_tasks, add_unit};
+use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit};
 use crate::widgets::{finding, symbols};
 use crate::wrap::{middle, width, wrapped};
 
-/// The indentation of a unit's details, in cells.
+/// The indentation of a step's details, in cells.
 const INDENT: usize = 16;
 
 /// The width of the column with the fates of tasks, in cells.
 const FATE: usize = 17;
 
-/// The most units of which all are unfolded.
+/// The most steps of which all are unfolded.
 const FEW: usize = 6;
 
 /// Draws a plan, or the plans of several groups below one another.
@@ -66,7 +66,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     }
 }
 
-/// Returns the place of the cursor among the units and findings of all groups, and the one at this cell.
+/// Returns the place of the cursor among the steps and findings of all groups, and the one at this cell.
 pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16, u16)) -> Option<(usize, usize)> {
     let (area, details) = parts(body, model, screen);
     let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
@@ -84,8 +84,8 @@ pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (u
     let is_warning = screen.each().flat_map(|plan| {
         let plan = &plan.shown.plan;
         let findings = plan.findings.iter().map(|finding| finding.severity == Severity::Warning);
-        let none = plan.units.is_empty() && plan.findings.is_empty();
-        plan.units.iter().map(|_| false).chain(findings).chain(none.then_some(false))
+        let none = plan.steps.is_empty() && plan.findings.is_empty();
+        plan.steps.iter().map(|_| false).chain(findings).chain(none.then_some(false))
     });
     let warnings = list.items.iter().enumerate().zip(is_warning).filter_map(|(item, is_it)| is_it.then_some(item));
     let warnings: Vec<(usize, &Range<usize>)> = warnings.collect();
@@ -103,10 +103,10 @@ pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (u
     (read, Some(last.cast_signed() - list.chosen.cast_signed()))
 }
 
-/// The units and findings of all groups, laid out in lines.
+/// The steps and findings of all groups, laid out in lines.
 struct PlanList {
     lines: Vec<Line<'static>>,
-    /// The lines of each unit and finding; a group without any has an empty place.
+    /// The lines of each step and finding; a group without any has an empty place.
     items: Vec<Range<usize>>,
     /// The index of the one under the cursor.
     chosen: usize,
@@ -118,11 +118,11 @@ struct PlanList {
 
 impl PlanList {
     fn new(area: Rect, beside: bool, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
-        let units = || screen.each().flat_map(|plan| &plan.shown.plan.units);
+        let units = || screen.each().flat_map(|plan| &plan.shown.plan.steps);
         let room = usize::from(area.width).saturating_sub(1);
-        let names = units().map(|unit| width(&unit.short_name())).max().unwrap_or(0);
+        let names = units().map(|step| width(&step.short_name())).max().unwrap_or(0);
         let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
-        let actions = if units().any(|unit| unit.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
+        let actions = if units().any(|step| step.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
         let page = PlanView { model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
         let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
         for plan in screen.each() {
@@ -142,9 +142,9 @@ impl PlanList {
         let cursor = items.get(chosen).cloned().unwrap_or_default();
         let rows = usize::from(area.height);
         let page = if lines.len() > rows { rows.saturating_sub(1) } else { rows };
-        // What stands above the units must be read first, so it stays in view as long as the cursor does.
+        // What stands above the steps must be read first, so it stays in view as long as the cursor does.
         let plan = &screen.shown.plan;
-        let is_below_it = screen.at < plan.units.len() && cursor.start < page && plan.findings.iter().any(is_about_all);
+        let is_below_it = screen.at < plan.steps.len() && cursor.start < page && plan.findings.iter().any(is_about_all);
         let top = if is_below_it { 0 } else { window(&cursor, page, lines.len()) };
         Self { lines, items, chosen, top, page }
     }
@@ -163,13 +163,13 @@ pub(super) struct PlanView<'a> {
     theme: &'a Theme,
     pub(super) screen: &'a PlanState,
     pub(super) room: usize,
-    /// The width of the unit names, in cells.
+    /// The width of the step names, in cells.
     names: usize,
     /// The width of the column of actions, in cells.
     actions: usize,
-    /// Set if the details of the selected unit stand beside the list, and not in it.
+    /// Set if the details of the selected step stand beside the list, and not in it.
     beside: bool,
-    /// Set if so few units are listed that all are unfolded.
+    /// Set if so few steps are listed that all are unfolded.
     is_short: bool,
 }
 
@@ -178,12 +178,12 @@ impl<'a> PlanView<'a> {
         LineBuilder::new(self.theme, self.room)
     }
 
-    /// Adds the units and findings of the plan; returns the lines of each, or an empty place if there are none.
+    /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none.
     fn list(&self, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
         let plan = &self.screen.shown.plan;
         let mut items = vec![lines.len()..lines.len(); self.screen.len().max(1)];
         let findings = |is_wanted: fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]| {
-            for (finding, item) in plan.findings.iter().zip(&mut items[plan.units.len()..]) {
+            for (finding, item) in plan.findings.iter().zip(&mut items[plan.steps.len()..]) {
                 let from = lines.len();
                 if is_wanted(finding) {
                     lines.extend(finding::lines(finding, self.theme, self.room, ascii(self.model)));
@@ -191,38 +191,38 @@ impl<'a> PlanView<'a> {
                 }
             }
         };
-        // What concerns the whole plan comes first: below a hundred units it would be out of sight.
+        // What concerns the whole plan comes first: below a hundred steps it would be out of sight.
         findings(is_about_all, lines, &mut items);
-        if plan.findings.iter().any(Finding::leads) && !plan.units.is_empty() {
+        if plan.findings.iter().any(Finding::leads) && !plan.steps.is_empty() {
             lines.push(Line::default());
         }
-        for (at, unit) in plan.units.iter().enumerate() {
+        for (at, step) in plan.steps.iter().enumerate() {
             let from = lines.len();
-            self.unit(at, unit, lines);
+            self.unit(at, step, lines);
             items[at] = from..lines.len();
         }
-        if !plan.findings.is_empty() && !plan.units.is_empty() {
+        if !plan.findings.is_empty() && !plan.steps.is_empty() {
             lines.push(Line::default());
         }
         findings(|finding| !is_about_all(finding), lines, &mut items);
         items
     }
 
-    fn unit(&self, at: usize, unit: &Step, lines: &mut Vec<Line<'static>>) {
-        let role = match unit.action {
-            UnitAction::None => StyleRole::Dim,
-            UnitAction::Rollback | UnitAction::Update => StyleRole::Accent,
-            UnitAction::Blocked => StyleRole::Failing,
+    fn unit(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
+        let role = match step.action {
+            StepAction::None => StyleRole::Dim,
+            StepAction::Rollback | StepAction::Update => StyleRole::Accent,
+            StepAction::Blocked => StyleRole::Failing,
         };
-        let name = unit.short_name();
+        let name = step.short_name();
         let mut pen = self.pen();
-        let action = self.screen.shown.plan.action_label(unit);
+        let action = self.screen.shown.plan.action_label(step);
         pen.gap(2).put(StyleRole::Dim, &format!("{:>2}", at + 1)).gap(2).column(role, action, self.actions);
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
 
-        let is_image = unit.image().is_some();
-        let Values { from, to } = unit.values(image_at);
-        if unit.action == UnitAction::None {
+        let is_image = step.image().is_some();
+        let Values { from, to } = step.values(image_at);
+        if step.action == StepAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
             lines.push(pen.line());
             return;
@@ -230,7 +230,7 @@ impl<'a> PlanView<'a> {
         // Red and green are for images: `active` is not bad, and no replicas are not good.
         let (removed, added) =
             if is_image { (StyleRole::Removed, StyleRole::Added) } else { (StyleRole::Dim, StyleRole::Title) };
-        if unit.image().is_some_and(ImageStep::keeps_image) {
+        if step.image().is_some_and(ImageStep::keeps_image) {
             pen.put(StyleRole::Text, &middle(&to, pen.room()));
         } else {
             let arrow = format!(" {} ", symbols::arrow(ascii(self.model)));
@@ -247,7 +247,7 @@ impl<'a> PlanView<'a> {
                 let to = middle(&to, pen.room());
                 pen.put(added, &to);
                 lines.push(pen.line());
-                return self.opened(at, unit, lines);
+                return self.opened(at, step, lines);
             }
             let room = pen.room().saturating_sub(width(&arrow));
             let new = middle(&to, room.saturating_sub(width(&from).min(room / 2)));
@@ -255,37 +255,37 @@ impl<'a> PlanView<'a> {
             pen.put(added, &new);
         }
         lines.push(pen.line());
-        self.opened(at, unit, lines);
+        self.opened(at, step, lines);
     }
 
-    /// Adds the details of a unit, if they are listed below it.
-    fn opened(&self, at: usize, unit: &Step, lines: &mut Vec<Line<'static>>) {
+    /// Adds the details of a step, if they are listed below it.
+    fn opened(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
         // Beside the details, only what the operator unfolded is listed twice.
         let is_open =
             if self.beside { self.screen.folded.contains(&at) } else { self.screen.is_open(at, self.is_short) };
         if is_open {
-            self.unit_details(unit, lines);
+            self.unit_details(step, lines);
         }
     }
 
-    fn unit_details(&self, unit: &Step, lines: &mut Vec<Line<'static>>) {
-        if unit.service().is_none() {
-            return self.node_details(unit, lines);
+    fn unit_details(&self, step: &Step, lines: &mut Vec<Line<'static>>) {
+        if step.service().is_none() {
+            return self.node_details(step, lines);
         }
-        let mut about = vec![format!("service {}", clean(&unit.name))];
-        about.extend(unit.reasons.iter().map(|reason| clean(reason)));
+        let mut about = vec![format!("service {}", clean(&step.name))];
+        about.extend(step.reasons.iter().map(|reason| clean(reason)));
         self.text(StyleRole::Dim, &about.join(" · "), lines);
         // It has no effect.
-        if unit.action == UnitAction::Blocked {
+        if step.action == StepAction::Blocked {
             return;
         }
         // The effect on the tasks comes first, in a separate paragraph; the other notes share one.
-        let (first, rest) = unit.notes.split_at(unit.notes.len().min(2));
+        let (first, rest) = step.notes.split_at(step.notes.len().min(2));
         if !first.is_empty() {
             self.text(StyleRole::Text, &clean(&first.join(" · ")), lines);
         }
 
-        if let Some(lands) = unit.notable_lands() {
+        if let Some(lands) = step.notable_lands() {
             self.text(StyleRole::Dim, &describe(lands, self.model.now), lines);
         }
         if !rest.is_empty() {
@@ -294,9 +294,9 @@ impl<'a> PlanView<'a> {
     }
 
     /// Adds what a change of a node does: what happens to each of its tasks, the worst first, then the notes.
-    fn node_details(&self, unit: &Step, lines: &mut Vec<Line<'static>>) {
+    fn node_details(&self, step: &Step, lines: &mut Vec<Line<'static>>) {
         let indent = if self.room < 100 { 6 } else { INDENT };
-        for line in unit.forecast_lines() {
+        for line in step.forecast_lines() {
             let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
             // A warning below says it already.
             let is_said = self.screen.shown.plan.findings.iter().any(|finding| finding.message == line.why);
@@ -308,7 +308,7 @@ impl<'a> PlanView<'a> {
                 lines.push(pen.line());
             }
         }
-        for note in &unit.notes {
+        for note in &step.notes {
             self.text(StyleRole::Dim, &clean(note), lines);
         }
     }
@@ -355,7 +355,7 @@ impl<'a> PlanView<'a> {
 /// Lists the pins that are in force once the change is done, if they differ from the present ones.
 fn pin_changes(plan: &Plan) -> Vec<String> {
     const MOST: usize = 8;
-    if !plan.changes_pins() || plan.units.is_empty() || is_blocked(plan) {
+    if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
         return Vec::new();
     }
     let read = |text: &Option<String>| pins::read(text.as_deref().unwrap_or_default()).pins;
@@ -379,13 +379,13 @@ fn is_about_all(finding: &Finding) -> bool {
     finding.leads() || (finding.severity == Severity::Error && finding.services.is_empty())
 }
 
-/// Adds the unit or finding of a plan that is under the cursor.
+/// Adds the step or finding of a plan that is under the cursor.
 pub(crate) fn add_selected(page: &mut DetailLines<'_>, model: &Model, screen: &PlanState) {
     let plan = &screen.shown.plan;
-    match (plan.units.get(screen.at), plan.findings.get(screen.at.saturating_sub(plan.units.len()))) {
-        (Some(unit), _) => {
-            add_unit(page, model, plan, unit, UnitView::Planned);
-            add_present_tasks(page, model, screen.cluster, unit);
+    match (plan.steps.get(screen.at), plan.findings.get(screen.at.saturating_sub(plan.steps.len()))) {
+        (Some(step), _) => {
+            add_unit(page, model, plan, step, StepView::Planned);
+            add_present_tasks(page, model, screen.cluster, step);
         }
         (None, Some(finding)) => add_finding(page, finding),
         (None, None) => {}

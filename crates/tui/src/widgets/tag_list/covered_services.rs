@@ -45,12 +45,12 @@ impl<'a> CoveredServices<'a> {
         let (mut ran, mut failed) = (BTreeSet::new(), BTreeSet::new());
         for service in &self.services {
             let records = world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-            let units = records
-                .flat_map(|record| &record.plan.units)
+            let steps = records
+                .flat_map(|record| &record.plan.steps)
                 .filter_map(Step::service)
                 .filter(|of| *of.id == service.id);
             let mut texts: BTreeSet<&str> = world.tasks(&service.id).iter().map(|task| task.image.as_str()).collect();
-            texts.extend(units.flat_map(|unit| [unit.from.image.as_str(), unit.to.image.as_str()]));
+            texts.extend(steps.flat_map(|step| [step.from.image.as_str(), step.to.image.as_str()]));
             texts.extend(service.previous.iter().map(|places| places.image.as_str()));
             texts.insert(service.image());
             for text in texts {

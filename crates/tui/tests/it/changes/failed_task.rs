@@ -12,7 +12,7 @@ use crate::scenario::{self, send};
 
 /// Sends the history of the failed unit's service, with one failed task; returns the tasks whose logs are requested.
 fn fails(state: &mut State, id: &str) -> Vec<String> {
-    let planned = state.model.clusters[ClusterId::FIRST].local_changes[0].plan.units[1].clone();
+    let planned = state.model.clusters[ClusterId::FIRST].local_changes[0].plan.steps[1].clone();
     let failed = One::new(&planned.name, &planned.image().unwrap().to.image, 1)
         .task("mgr-2", TaskState::Failed, 0, "exit 3")
         .tasks;

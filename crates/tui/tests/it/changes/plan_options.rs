@@ -92,7 +92,7 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
     let effects = press(&mut state, "W");
     let [Effect::SavePlan { name, text }] = effects.as_slice() else { panic!("{effects:?}") };
     let saved = SavedPlan::read(text).unwrap();
-    assert_eq!((&saved.plan, &saved.manner), (&shown(&state).shown.plan, &shown(&state).options));
+    assert_eq!((&saved.plan, &saved.options), (&shown(&state).shown.plan, &shown(&state).options));
     assert_eq!(*name, format!("storefront-{}", saved.plan.id));
     // A stale plan is not saved.
     let mut service = crate::fixture::bad_night(0).remove(0).service;
@@ -120,12 +120,12 @@ fn tasks_start_anew_by_a_key_and_by_the_tags_new_image_with_another() {
     assert!(matches!(scope, Scope::Service(_)) && by == RedeployImage::Same);
     found(&mut state, &pinned(PG, '1'), '1');
     assert_eq!(shown(&state).fresh, Freshness::UpToDate, "{:?}", shown(&state).shown.wants);
-    assert!(shown(&state).shown.plan.units.iter().all(|unit| unit.image().is_some_and(|image| image.from == image.to)));
+    assert!(shown(&state).shown.plan.steps.iter().all(|unit| unit.image().is_some_and(|image| image.from == image.to)));
     press(&mut state, "t");
     let Goal::Redeploy { by, .. } = shown(&state).goal.clone() else { panic!() };
     assert_eq!(by, RedeployImage::Tag);
     found(&mut state, PG, '7');
-    let unit = &shown(&state).shown.plan.units[0];
+    let unit = &shown(&state).shown.plan.steps[0];
     assert!(unit.image().unwrap().to.image.contains("@sha256:7f2e"), "{}", unit.image().unwrap().to.image);
 }
 

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use pinnace_core::change::{ChangeEventKind, OnFailure, OperatorCommand, Question, TaskLine};
 use pinnace_core::finding::Code;
-use pinnace_core::journal::{ChangeState, UnitState};
+use pinnace_core::journal::{ChangeState, StepState};
 use pinnace_core::plan::{Goal, RollbackChoice, Scope};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode, TaskState, UntouchedHash};
@@ -317,7 +317,7 @@ fn a_pause_names_what_else_needs_attention() {
         assert!(lines_of(&state).join("\n").contains("reading the versions in the images"));
         found(&mut state, WRONG, '6');
         state = scenario::applied(state);
-        event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Done });
+        event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
         event(&mut state, ChangeEventKind::Asked { question: Question::StepPause });
         state
     };
@@ -347,7 +347,7 @@ fn a_failure_that_another_client_mended_is_not_offered_to_be_rolled_back() {
     let mut state = scenario::working(200, 60);
     let why = "failed: task: non-zero exit (1)".to_owned();
     event(&mut state, ChangeEventKind::Failed { unit: 1, why, hint: "look at its logs (l)".into() });
-    event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::Failed });
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
     event(&mut state, ChangeEventKind::Asked { question: Question::Failed { unit: 1 } });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("return n1 on mgr-2 to") && !text.contains("Another client"), "{text}");
@@ -374,7 +374,7 @@ fn every_outcome_names_what_needs_attention() {
     let text = lines_of(&state).join("\n");
     assert!(text.contains("storefront-n1-host-2 needs attention, as before the change."), "{text}");
     let mut state = scenario::working(120, 40);
-    event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::Superseded });
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Superseded });
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::RolledBackByUser, text: String::new() });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("Ended: no service has the new spec."), "nothing was rolled back: {text}");
@@ -409,7 +409,7 @@ fn the_header_names_the_place_to_answer() {
 #[test]
 fn a_drain_is_not_blamed_for_what_failed_before_it() {
     let mut state = scenario::told("draining", 120, 40).unwrap();
-    event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Done });
+    event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("queue needs attention, as before the change."), "{text}");
@@ -731,7 +731,7 @@ fn the_details_of_a_unit_follow_the_change() {
     let mut state = scenario::working(120, 40);
     press(&mut state, "D");
     assert!(lines_of(&state).join("\n").contains("state    updating"));
-    event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::Done });
+    event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Done });
     assert!(lines_of(&state).join("\n").contains("state    done"));
 }
 
@@ -787,7 +787,7 @@ fn a_partial_change_names_the_services_that_have_the_new_spec() {
     let mut seen = change("database/storefront", 1, ChangeState::Partial, 1, &units);
     if let Some(Observation::ChangeSlot(slot)) = seen.first_mut() {
         slot.index += 1;
-        slot.labels.units = vec![UnitState::Done, UnitState::Untouched, UnitState::Untouched];
+        slot.labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
     }
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     let shown = lines_of(&state).join("\n");

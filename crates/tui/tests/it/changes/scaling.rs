@@ -43,7 +43,7 @@ fn one_more_or_less_and_again_in_the_plan() {
     assert_eq!(state.screens.len(), 1, "the same plan changes");
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
-        Effect::Execute { admitted, .. } => admitted.plan().units[0].replicas(),
+        Effect::Execute { admitted, .. } => admitted.plan().steps[0].replicas(),
         _ => None,
     });
     assert_eq!(applied, Some(Replicas { from: 5, to: 7 }));

@@ -1,7 +1,7 @@
 //! Tests of the details of the selected row: what they say, where they stand, and what is asked for them.
 
-use pinnace_core::change::{ChangeEventKind, UnitStep};
-use pinnace_core::journal::{ChangeState, Direction, UnitState};
+use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::journal::{ChangeState, Direction, StepState};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
 use pinnace_core::world::Observation;
@@ -125,10 +125,10 @@ fn the_bar_of_a_change_follows_its_tasks_and_goes_with_them() {
     let mut state = scenario::working(120, 40);
     assert_eq!(percentage(&state), 10);
     let phase = |phase, direction| ChangeEventKind::Phase { unit: 1, phase, direction };
-    scenario::event(&mut state, phase(UnitStep::Settle, Direction::Forward));
+    scenario::event(&mut state, phase(StepPhase::Settle, Direction::Forward));
     assert_eq!(percentage(&state), 90);
-    scenario::event(&mut state, ChangeEventKind::Unit { unit: 1, state: UnitState::RollingBack });
-    scenario::event(&mut state, phase(UnitStep::Check, Direction::Back));
+    scenario::event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RollingBack });
+    scenario::event(&mut state, phase(StepPhase::Check, Direction::Back));
     assert!(!text(&state).contains(" %"), "what was done is being undone: {}", text(&state));
 }
 
@@ -207,7 +207,7 @@ fn the_details_of_a_past_change_tell_what_it_changed_from_what_it_left() {
     let units = [("shop_api", "api", "r/api:1", "r/api:2"), ("shop_web", "web", "r/web:1", "r/web:2")];
     let mut seen = change("stack/shop", 1, ChangeState::Partial, 1, &units);
     let Observation::ChangeSlot(slot) = &mut seen[0] else { panic!() };
-    slot.labels.units = vec![UnitState::Untouched, UnitState::Done];
+    slot.labels.units = vec![StepState::Untouched, StepState::Done];
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
     state.fleet.cursor = Some(FleetRowId::Service("shop_web-id".into()));
     press(&mut state, "h D");

@@ -1,7 +1,7 @@
 //! Tests of the keys that change a node: the list of actions, the plan that each opens, and the screens.
 
 use pinnace_core::change::ChangeEventKind;
-use pinnace_core::journal::{ChangeState, UnitState};
+use pinnace_core::journal::{ChangeState, StepState};
 use pinnace_core::plan::{Goal, NodeAction, NodeStep, SpecEdit, StepKind};
 use pinnace_core::swarm::{Availability, NodeState, Task, TaskState};
 use pinnace_core::world::Observation;
@@ -41,7 +41,7 @@ fn the_list_opens_the_plan_of_what_is_picked() {
     assert_eq!((planned(&state), state.modal.is_none()), (Some((NodeAction::Pause, "mgr-1-id")), true));
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
-        Effect::Execute { admitted, .. } => admitted.plan().units[0].node_action(),
+        Effect::Execute { admitted, .. } => admitted.plan().steps[0].node_action(),
         _ => None,
     });
     assert_eq!(applied, Some(NodeAction::Pause));
@@ -175,8 +175,8 @@ fn what_was_taken_back_is_not_offered_again() {
     ) = (undone.iter().find(|one| matches!(one, Observation::Record { .. })), back.last_mut())
     {
         back.plan.kind = drain.plan.kind;
-        back.plan.units = drain.plan.units.clone();
-        let StepKind::Node(NodeStep { edit, .. }) = &mut back.plan.units[0].kind else { panic!("no node") };
+        back.plan.steps = drain.plan.steps.clone();
+        let StepKind::Node(NodeStep { edit, .. }) = &mut back.plan.steps[0].kind else { panic!("no node") };
         std::mem::swap(&mut edit.before, &mut edit.after);
     }
     undone.extend(back);
@@ -194,7 +194,7 @@ fn no_key_takes_back_a_removal() {
     let mut seen = drained_by_ann(Vec::new());
     for one in &mut seen {
         if let Observation::Record { record: Some(record), .. } = one {
-            let StepKind::Node(step) = &mut record.plan.units[0].kind else { panic!("no node") };
+            let StepKind::Node(step) = &mut record.plan.steps[0].kind else { panic!("no node") };
             step.edit = SpecEdit { path: String::new(), before: Some("drain".into()), after: None, kept: false };
         }
     }
@@ -210,7 +210,7 @@ fn a_change_that_never_began_is_not_the_one_that_is_taken_back() {
     observe(&mut state, drained_by_ann(Vec::new()));
     let mut unbegun = change("swarm/nodes", 2, ChangeState::Abandoned, 1, &[("wrk-1", "wrk-1", "", "")]);
     if let Some(Observation::ChangeSlot(slot)) = unbegun.first_mut() {
-        slot.labels.units = vec![UnitState::Untouched];
+        slot.labels.units = vec![StepState::Untouched];
     }
     observe(&mut state, unbegun);
     press(&mut state, "R");
@@ -295,7 +295,7 @@ fn an_activated_node_names_the_services_that_are_still_down() {
     press(&mut state, "tab j o enter");
     assert_eq!(planned(&state), Some((NodeAction::Activate, "wrk-3-id")));
     let mut state = scenario::applied(state);
-    scenario::event(&mut state, ChangeEventKind::Unit { unit: 0, state: UnitState::Done });
+    scenario::event(&mut state, ChangeEventKind::Unit { unit: 0, state: StepState::Done });
     scenario::event(&mut state, ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() });
     let shown = lines_of(&state).join("\n");
     assert!(shown.contains("Done.") && shown.contains("pg-n1, pg-n2 are still down."), "{shown}");

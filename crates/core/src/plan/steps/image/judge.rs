@@ -1,4 +1,4 @@
-//! The judgement of a unit's rollout by spec and tasks; the engine's update state alone is never trusted.
+//! The judgement of a step's rollout by spec and tasks; the engine's update state alone is never trusted.
 //!
 //! The engine reports `completed` during a crash loop, stays at `updating` for ever if a task cannot be
 //! scheduled, and reports nothing at all after an update that changes no task. It also counts tasks as
@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::change::{EditedFieldsState, UnitObservation, UnitVerdict, overtaken, waiting};
+use crate::change::{EditedFieldsState, ServiceObservation, Verdict, overtaken, waiting};
 use crate::check::rollout_end::{LATE, watch_time};
 use crate::journal::Direction;
 use crate::swarm::{FailureAction, Node, Task, TaskState, UpdateState};
@@ -15,8 +15,8 @@ use crate::time::span;
 /// The time that the engine may take, under load too, to report an update state after an update.
 const SILENT: Duration = Duration::from_secs(3);
 
-/// Judges the rollout of a unit from one observation.
-pub fn assess_image(look: &UnitObservation<'_>) -> UnitVerdict {
+/// Judges the rollout of a step from one observation.
+pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
     let service = look.service;
     let state = service.update.as_ref().map(|update| &update.state);
     let rolls = matches!(
@@ -27,24 +27,24 @@ pub fn assess_image(look: &UnitObservation<'_>) -> UnitVerdict {
         EditedFieldsState::Target => at_goal(look, state),
         _ if rolls && look.is_asked_rollback() => {
             let what = format!("another client rolled it back to {} (`docker service rollback`)", service.image());
-            UnitVerdict::Superseded { what }
+            Verdict::Superseded { what }
         }
         _ if state == Some(&UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
         EditedFieldsState::Origin if rolls => {
             let ended = look.failure().or_else(|| look.interrupted().chain(look.completed()).next());
             let cause = ended.map_or_else(|| look.message(), |task| look.describe(task));
-            UnitVerdict::RolledBackByEngine { why: format!("{cause}; the engine rolled it back") }
+            Verdict::RolledBackByEngine { why: format!("{cause}; the engine rolled it back") }
         }
-        EditedFieldsState::Origin => UnitVerdict::Superseded {
+        EditedFieldsState::Origin => Verdict::Superseded {
             what: format!("another client set it back to {}, which it ran before", service.image()),
         },
-        EditedFieldsState::Diverged => UnitVerdict::Superseded { what: overtaken(service, look.target) },
+        EditedFieldsState::Diverged => Verdict::Superseded { what: overtaken(service, look.target) },
     }
 }
 
-/// Judges a unit whose spec is the target: by its tasks, and by the engine's update state where that
+/// Judges a step whose spec is the target: by its tasks, and by the engine's update state where that
 /// reports a stop.
-fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdict {
+fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {
     let stops = look.service.policy.on_failure == FailureAction::Rollback
         && match state {
             None => look.waited < SILENT,
@@ -57,7 +57,7 @@ fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
             return waiting(&format!("a new task failed ({why}); waiting for the engine to roll it back"), false);
         }
         let still = if lying { "; the engine ended its rollback, but the new image is still in the spec" } else { "" };
-        return UnitVerdict::Failed { why: format!("{why}{still}") };
+        return Verdict::Failed { why: format!("{why}{still}") };
     }
     match state {
         Some(UpdateState::Paused | UpdateState::RollbackPaused) if !look.has_run_to_its_end() => {
@@ -65,20 +65,20 @@ fn at_goal(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
             match (look.interrupted().find(is_named), look.completed().find(is_named)) {
                 (Some(task), _) => paused_without_fault(look, &look.describe(task)),
                 (None, Some(task)) => paused_by_its_end(look, task),
-                (None, None) => UnitVerdict::Failed { why: look.message() },
+                (None, None) => Verdict::Failed { why: look.message() },
             }
         }
         Some(UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
-        Some(UpdateState::RollbackCompleted) if lying && look.since.is_none() => UnitVerdict::Failed {
-            why: "the engine ended its rollback, but the new image is still in the spec".to_owned(),
-        },
+        Some(UpdateState::RollbackCompleted) if lying && look.since.is_none() => {
+            Verdict::Failed { why: "the engine ended its rollback, but the new image is still in the spec".to_owned() }
+        }
         _ => arrived(look, state),
     }
 }
 
 /// Judges an update that the engine paused for a reason, `why`, that is no fault of the target. The engine ignores a write of the
 /// same spec until the tasks it has made run and their monitor period is over (seen on 28.5).
-fn paused_without_fault(look: &UnitObservation<'_>, why: &str) -> UnitVerdict {
+fn paused_without_fault(look: &ServiceObservation<'_>, why: &str) -> Verdict {
     let starts = |task: &Task| {
         look.is_fresh(task) && task.desired <= TaskState::Running && !matches!(task.state, TaskState::Running)
     };
@@ -86,12 +86,12 @@ fn paused_without_fault(look: &UnitObservation<'_>, why: &str) -> UnitVerdict {
     if look.tasks.iter().any(starts) || look.steady < policy.monitor + policy.delay + LATE {
         return waiting(&format!("{why}; the engine paused the rollout, and pinnace will continue it"), false);
     }
-    UnitVerdict::PausedWithoutFault { why: why.to_owned() }
+    Verdict::PausedWithoutFault { why: why.to_owned() }
 }
 
-/// Judges a unit without a failed task. It has converged when all desired tasks are new and run on
+/// Judges a step without a failed task. It has converged when all desired tasks are new and run on
 /// responding nodes, no old task is left, and the engine has finished.
-fn arrived(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdict {
+fn arrived(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {
     let (wanted, up) = match look.wanted() {
         Ok(wanted) => (wanted, look.up().len() as u64),
         Err(why) => return waiting(&why, true),
@@ -128,17 +128,17 @@ fn arrived(look: &UnitObservation<'_>, state: Option<&UpdateState>) -> UnitVerdi
     if is_updating && look.steady < watch_time(policy) {
         return waiting("all tasks run; the engine's monitor period is not over yet", false);
     }
-    UnitVerdict::Converged
+    Verdict::Converged
 }
 
 /// Judges an update that the engine paused because `task` completed, while other slots have not run the target yet.
-fn paused_by_its_end(look: &UnitObservation<'_>, task: &Task) -> UnitVerdict {
+fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Verdict {
     let why = look.describe(task);
     // A continued rollback of the engine is an update, which it would roll back.
     let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
     // Old tasks that still run may be servers, which would all end.
     if look.old().is_some() || must_stay {
-        return UnitVerdict::Failed { why: format!("{why}; the engine paused the rollout") };
+        return Verdict::Failed { why: format!("{why}; the engine paused the rollout") };
     }
     paused_without_fault(look, &why)
 }
@@ -191,10 +191,10 @@ mod tests {
             self
         }
 
-        fn verdict(&self) -> UnitVerdict {
+        fn verdict(&self) -> Verdict {
             let nodes = self.nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
             let known = BTreeSet::from(["known".to_owned()]);
-            assess_image(&UnitObservation {
+            assess_image(&ServiceObservation {
                 service: &self.service,
                 tasks: &self.tasks,
                 nodes: &nodes,
@@ -211,14 +211,14 @@ mod tests {
 
         fn waits(&self) -> (String, bool) {
             match self.verdict() {
-                UnitVerdict::Pending { waits, stuck } => (waits, stuck),
+                Verdict::Pending { waits, stuck } => (waits, stuck),
                 other => panic!("{other:?}"),
             }
         }
 
         fn fails(&self) -> String {
             match self.verdict() {
-                UnitVerdict::Failed { why } => why,
+                Verdict::Failed { why } => why,
                 other => panic!("{other:?}"),
             }
         }
@@ -236,7 +236,7 @@ mod tests {
     #[test]
     fn completed_is_not_healthy() {
         let done = |tasks| Scene::of(Some(UpdateState::Completed), tasks);
-        assert_eq!(done(up()).verdict(), UnitVerdict::Converged);
+        assert_eq!(done(up()).verdict(), Verdict::Converged);
         assert_eq!(
             done(Vec::new()).waits().0,
             "0 of 2 tasks run as planned",
@@ -246,9 +246,9 @@ mod tests {
         let crashed = vec![up()[0].clone(), task("2", NEW, TaskState::Failed, 20)];
         assert!(done(crashed).fails().starts_with("failed on a: "));
         let before = [up(), vec![task("0", NEW, TaskState::Failed, 900)]].concat();
-        assert_eq!(done(before).verdict(), UnitVerdict::Converged, "a failure from before the update is none of ours");
+        assert_eq!(done(before).verdict(), Verdict::Converged, "a failure from before the update is none of ours");
         let known = [up(), vec![task("known", NEW, TaskState::Failed, 1)]].concat();
-        assert_eq!(done(known).verdict(), UnitVerdict::Converged);
+        assert_eq!(done(known).verdict(), Verdict::Converged);
         let ended = vec![up()[0].clone(), task("2", NEW, TaskState::Complete, 20)];
         assert!(done(ended).fails().contains("exited with code 0"), "it should run on");
     }
@@ -276,18 +276,18 @@ mod tests {
         assert!(paused.1 && paused.0.contains("accepts no new tasks, and still has the old one"), "{paused:?}");
         let stopping = task("3", OLD, TaskState::Running, 900);
         let leaving = [up(), vec![Task { desired: TaskState::Shutdown, ..stopping }]].concat();
-        assert_eq!(seen(&|_| (), leaving).verdict(), UnitVerdict::Converged, "told to stop: 3/2 by its count");
+        assert_eq!(seen(&|_| (), leaving).verdict(), Verdict::Converged, "told to stop: 3/2 by its count");
     }
 
     #[test]
     fn no_word_of_the_engine_is_no_obstacle() {
-        assert_eq!(Scene::of(None, up()).verdict(), UnitVerdict::Converged);
+        assert_eq!(Scene::of(None, up()).verdict(), Verdict::Converged);
         let watched = Scene::of(Some(UpdateState::Updating), up());
         assert!(!watched.waits().1);
         // If the leader is lost during a rollout, the update state is never cleared.
-        assert_eq!(watched.with(|scene| scene.steady = 16).verdict(), UnitVerdict::Converged);
+        assert_eq!(watched.with(|scene| scene.steady = 16).verdict(), Verdict::Converged);
         let scaled = Scene::of(None, Vec::new()).with(|scene| scene.service.mode = ServiceMode::Replicated(0));
-        assert_eq!(scaled.verdict(), UnitVerdict::Converged);
+        assert_eq!(scaled.verdict(), Verdict::Converged);
     }
 
     #[test]
@@ -330,7 +330,7 @@ mod tests {
         assert_eq!(gone.waits().0, "the engine is rolling it back");
         let back = auto(Some(UpdateState::RollbackCompleted), failed()).at(EditedFieldsState::Origin, OLD);
         assert!(
-            matches!(back.verdict(), UnitVerdict::RolledBackByEngine { why } if why.starts_with("failed on a") && why.ends_with("the engine rolled it back"))
+            matches!(back.verdict(), Verdict::RolledBackByEngine { why } if why.starts_with("failed on a") && why.ends_with("the engine rolled it back"))
         );
         let lying = auto(Some(UpdateState::RollbackCompleted), failed());
         assert!(lying.fails().contains("the new image is still in the spec"));
@@ -338,7 +338,7 @@ mod tests {
         assert!(lying.fails().contains("still in the spec"));
         // On the way back, this is how the engine's own rollback ends when all is well.
         let returned = auto(Some(UpdateState::RollbackCompleted), up()).with(|scene| scene.direction = Direction::Back);
-        assert_eq!(returned.verdict(), UnitVerdict::Converged);
+        assert_eq!(returned.verdict(), Verdict::Converged);
     }
 
     #[test]
@@ -351,7 +351,7 @@ mod tests {
     #[test]
     fn somebody_else() {
         let what = |scene: &Scene| match scene.verdict() {
-            UnitVerdict::Superseded { what } => what,
+            Verdict::Superseded { what } => what,
             other => panic!("{other:?}"),
         };
         let other = Scene::of(None, Vec::new()).at(EditedFieldsState::Diverged, "r/pg:9");
@@ -371,14 +371,14 @@ mod tests {
         let paused = || Some(UpdateState::Paused);
         assert_eq!(
             once(paused(), vec![ended("1"), ended("2")]).verdict(),
-            UnitVerdict::Converged,
+            Verdict::Converged,
             "the end counts as a failure"
         );
         assert_eq!(once(paused(), vec![ended("1")]).fails(), "said", "half of it never began");
         assert!(once(paused(), vec![ended("1"), task("2", NEW, TaskState::Failed, 5)]).fails().starts_with("failed"));
         let job = |tasks| Scene::of(None, tasks).with(|scene| scene.service.mode = ServiceMode::ReplicatedJob(3));
         let running = Task { desired: TaskState::Complete, ..task("1", NEW, TaskState::Running, 5) };
-        assert_eq!(job(vec![running]).verdict(), UnitVerdict::Converged);
+        assert_eq!(job(vec![running]).verdict(), Verdict::Converged);
         assert_eq!(job(Vec::new()).waits().0, "0 of 1 tasks run as planned");
     }
 
@@ -390,10 +390,10 @@ mod tests {
             node: Some(format!("{node}-id").into()),
             ..task(id, NEW, TaskState::Running, 5)
         };
-        assert_eq!(global(vec![on("1", "a"), on("2", "b")]).verdict(), UnitVerdict::Converged);
+        assert_eq!(global(vec![on("1", "a"), on("2", "b")]).verdict(), Verdict::Converged);
         assert_eq!(global(vec![on("1", "a")]).waits().0, "1 of 2 tasks run as planned");
         let drained = global(vec![on("1", "a")]).with(|scene| scene.nodes[1].availability = Availability::Drain);
-        assert_eq!(drained.verdict(), UnitVerdict::Converged);
+        assert_eq!(drained.verdict(), Verdict::Converged);
         let away = |scene: &mut Scene| scene.nodes.iter_mut().for_each(|node| node.state = NodeState::Down);
         assert_eq!(global(Vec::new()).with(away).waits(), ("none of its nodes accepts new tasks now".to_owned(), true));
     }

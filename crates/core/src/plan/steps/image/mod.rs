@@ -10,8 +10,8 @@ mod rollback;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind,
-    StepService, Target, UnitAction, Values,
+    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
+    StepKind, StepService, Target, Values,
 };
 use crate::id::ServiceId;
 use crate::image::digest_of;
@@ -117,7 +117,7 @@ impl Describe for ImageStep {
         Target::Service(&self.service)
     }
 
-    fn label(&self, action: UnitAction) -> &'static str {
+    fn label(&self, action: StepAction) -> &'static str {
         if self.undoes_rollback { "undo rollback" } else { action.label() }
     }
 

@@ -1,4 +1,4 @@
-//! The notes of a unit, that is its effects besides the new image: restarts by node, downtime, the engine's
+//! The notes of a step, that is its effects besides the new image: restarts by node, downtime, the engine's
 //! reaction to a failure, credentials, update order, and what a later rollback would do.
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::time::{age, span};
 const PLACE: usize = 2;
 
 impl Planner<'_> {
-    /// Returns the notes of a unit that posts an update, the most important first.
+    /// Returns the notes of a step that posts an update, the most important first.
     pub(in crate::plan) fn notes(
         &self,
         service: &Service,
@@ -113,7 +113,7 @@ impl Planner<'_> {
 
     /// Describes the effect of start-first on the service, or the reason why it is not possible.
     fn order_note(&self, service: &Service, starts_first: bool) -> Option<String> {
-        if self.manner.replacing == UpdateOrderOption::StopFirst && service.policy.start_first {
+        if self.options.replacing == UpdateOrderOption::StopFirst && service.policy.start_first {
             let note = if starts_first {
                 "stays start-first: its tasks cannot clash"
             } else if service.policy.on_failure == FailureAction::Rollback {
@@ -123,7 +123,7 @@ impl Planner<'_> {
             };
             return Some(note.to_owned());
         }
-        if self.manner.replacing != UpdateOrderOption::StartFirst || service.policy.start_first {
+        if self.options.replacing != UpdateOrderOption::StartFirst || service.policy.start_first {
             return None;
         }
         Some(match forbids_start_first(service) {
@@ -139,7 +139,7 @@ impl Planner<'_> {
         match credentials {
             CredentialOrigin::Operator => Some(format!("credentials: yours for {to} replace any that the service has")),
             CredentialOrigin::Previous => Some(format!("credentials: those of the previous spec, for {to}")),
-            CredentialOrigin::Stored if self.manner.sending == CredentialPolicy::Operator && !mine => {
+            CredentialOrigin::Stored if self.options.sending == CredentialPolicy::Operator && !mine => {
                 Some(format!("credentials: you have none for {to}; any that the service has stay"))
             }
             CredentialOrigin::Stored if mine && self.kind != PlanKind::Rollback => {
@@ -152,26 +152,26 @@ impl Planner<'_> {
         }
     }
 
-    /// Notes which units keep the new image if a later one fails. The last one has none after it.
+    /// Notes which steps keep the new image if a later one fails. The last one has none after it.
     pub(in crate::plan) fn note_kept(&mut self) {
         let jumps =
             self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
         let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
-        for unit in self.units.iter_mut().filter(|unit| unit.action.is_active()) {
+        for unit in self.steps.iter_mut().filter(|unit| unit.action.is_active()) {
             let does_jump = jumps.contains(&&unit.name);
             if let Some(image) = unit.image_mut() {
                 image.changes_data = does_jump && !image.keeps_image();
             }
         }
         let is_kept = |unit: &&mut Step| unit.image().is_some_and(|image| image.why_kept().is_some());
-        let active = self.units.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
+        let active = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
         // The rollback of a rollback is never automatic.
         for unit in active.filter(is_kept).filter(|_| self.kind != PlanKind::Rollback) {
             unit.notes.push("once it runs, it keeps the new image, even if a later service fails".to_owned());
         }
     }
 
-    /// Describes what a rollback of this unit would do.
+    /// Describes what a rollback of this step would do.
     fn undo_note(&self, service: &Service) -> String {
         let from = service.image();
         let name = digest_of(from).map_or_else(|| short(from), |digest| format!("{}@{}", short(from), digest.short()));
@@ -194,9 +194,9 @@ impl Planner<'_> {
 
     /// Notes the update delay of each service that has one, and the time that it and the whole change take.
     pub(in crate::plan) fn note_delays(&mut self) {
-        let delays: Vec<Option<RolloutDelay>> = self.units.iter().map(|unit| self.delay_of(unit)).collect();
+        let delays: Vec<Option<RolloutDelay>> = self.steps.iter().map(|unit| self.delay_of(unit)).collect();
         let total = delays.iter().flatten().map(|delay| delay.least).fold(Duration::ZERO, Duration::saturating_add);
-        for (unit, delay) in self.units.iter_mut().zip(delays) {
+        for (unit, delay) in self.steps.iter_mut().zip(delays) {
             let Some(RolloutDelay { each, waits, least }) = delay else { continue };
             let all = if total > least { format!(", the whole change {} or more", span(total)) } else { String::new() };
             let effect = match waits {
@@ -209,11 +209,11 @@ impl Planner<'_> {
         }
     }
 
-    fn delay_of(&self, unit: &Step) -> Option<RolloutDelay> {
-        let service = self.world.services.get(&unit.image()?.service).filter(|_| unit.action.is_active())?;
+    fn delay_of(&self, step: &Step) -> Option<RolloutDelay> {
+        let service = self.world.services.get(&step.image()?.service).filter(|_| step.action.is_active())?;
         let policy = &service.policy;
         let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
-        let batches = u32::try_from(unit.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
+        let batches = u32::try_from(step.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
         // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
         let waits = batches.saturating_sub(1);
         let is_one_shot = one_shot::has_finished(service, self.world.tasks(&service.id));
@@ -263,7 +263,7 @@ fn policy_note(service: &Service, restarts: u64) -> Option<String> {
     Some(format!("{at_once}; on failure Docker {on_failure}{own}{late}"))
 }
 
-/// The delay of a unit's rollout.
+/// The delay of a step's rollout.
 struct RolloutDelay {
     /// The wait after each batch of tasks.
     each: Duration,
@@ -304,7 +304,7 @@ mod tests {
             let task = Task { created, ..sample::task("1", &web, "a", state, seconds_ago) };
             world.apply(Observation::Running { of: None, tasks: vec![task] }, sample::NOW);
             let facts = sample::unanswered(&["r/web:1"]);
-            let unit = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.units.remove(0);
+            let unit = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.steps.remove(0);
             unit.notes.into_iter().find(|note| note.starts_with("downtime")).unwrap_or_default()
         };
         // It may have been pending for most of the ten minutes since its creation.

@@ -1,4 +1,4 @@
-//! The order in which a plan's units are applied, and what is not known about the members of a database among them.
+//! The order in which a plan's steps are applied, and what is not known about the members of a database among them.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
@@ -11,7 +11,7 @@ use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
 const NAMED: usize = 4;
 
 impl<'a> Planner<'a> {
-    /// Sorts the units: the members of a database with known replicas first and the primary last; then the services that the
+    /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
     /// operator ordered are moved to the front.
     pub(in crate::plan) fn order(&mut self) {
         let world = self.world;
@@ -19,27 +19,27 @@ impl<'a> Planner<'a> {
             unit.service().and_then(|of| world.services.get(of.id)).map_or(MemberRole::Unknown, MemberRole::of)
         };
         if self.group.kind == GroupKind::Database {
-            self.units
+            self.steps
                 .sort_by_cached_key(|unit| (unit.member.clone(), role(unit), unit.hosts.clone(), unit.name.clone()));
         } else {
             // The members change places with each other; all other services keep theirs.
             for places in self.databases(|_| true) {
-                let mut members: Vec<Step> = places.iter().map(|at| self.units[*at].clone()).collect();
+                let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
                 members.sort_by_key(role);
-                places.into_iter().zip(members).for_each(|(at, unit)| self.units[at] = unit);
+                places.into_iter().zip(members).for_each(|(at, unit)| self.steps[at] = unit);
             }
         }
-        let order = &self.manner.order;
+        let order = &self.options.order;
         if !order.is_empty() {
-            self.units.sort_by_key(|unit| order.iter().position(|id| unit.is_on(id)).unwrap_or(order.len()));
+            self.steps.sort_by_key(|unit| order.iter().position(|id| unit.is_on(id)).unwrap_or(order.len()));
         }
     }
 
-    /// Returns the places of the chosen units for each database of which several are members.
+    /// Returns the places of the chosen steps for each database of which several are members.
     fn databases(&self, is_chosen: impl Fn(&Step) -> bool) -> Vec<Vec<usize>> {
         let mut all: Vec<(Database<'a>, Vec<usize>)> = Vec::new();
-        for (at, unit) in self.units.iter().enumerate().filter(|(_, unit)| unit.image().is_some() && is_chosen(unit)) {
-            let Some(database) = self.service(unit).and_then(Database::of) else { continue };
+        for (at, step) in self.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {
+            let Some(database) = self.service(step).and_then(Database::of) else { continue };
             match all.iter_mut().find(|(first, _)| first.is_peer_of(&database)) {
                 Some((_, places)) => places.push(at),
                 None => all.push((database, vec![at])),
@@ -48,15 +48,15 @@ impl<'a> Planner<'a> {
         all.into_iter().map(|(_, places)| places).filter(|places| places.len() > 1).collect()
     }
 
-    fn service(&self, unit: &Step) -> Option<&'a Service> {
-        self.world.services.get(unit.service()?.id)
+    fn service(&self, step: &Step) -> Option<&'a Service> {
+        self.world.services.get(step.service()?.id)
     }
 
     /// Adds a finding if the plan restarts several members of a database.
     pub(in crate::plan) fn note_members(&mut self) {
         for places in self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0) {
             let members: Vec<(&Step, &Service)> =
-                places.iter().map(|at| &self.units[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
+                places.iter().map(|at| &self.steps[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
             let found = match self.group.kind {
                 GroupKind::Database => self.unknown_primary(&members),
                 _ => self.unwatched_members(&members),
@@ -79,14 +79,14 @@ impl<'a> Planner<'a> {
     fn unwatched_members(&self, members: &[(&Step, &Service)]) -> Option<Finding> {
         // What is down has nothing to lose by the order.
         members.iter().find(|(_, service)| self.world.health(&service.id).is_none_or(|health| health.running > 0))?;
-        let names: Vec<&str> = members.iter().map(|(unit, _)| unit.member.as_str()).collect();
+        let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
         let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
         let unknown = if has_labels {
             "their roles are known from labels only, and their replication is unknown"
         } else {
             "their roles and their replication are unknown"
         };
-        let checks: Vec<Option<bool>> = members.iter().map(|(unit, one)| self.has_health_check(unit, one)).collect();
+        let checks: Vec<Option<bool>> = members.iter().map(|(step, one)| self.has_health_check(step, one)).collect();
         let health = match checks.iter().filter(|check| **check == Some(false)).count() {
             0 if checks.contains(&None) => "; no health check is known, so a member counts as up once it starts",
             0 => "",
@@ -99,12 +99,12 @@ impl<'a> Planner<'a> {
         Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
     }
 
-    /// Returns whether the new tasks of a unit have a health check, of the spec or of the image; `None` if that is not known.
-    fn has_health_check(&self, unit: &Step, service: &Service) -> Option<bool> {
+    /// Returns whether the new tasks of a step have a health check, of the spec or of the image; `None` if that is not known.
+    fn has_health_check(&self, step: &Step, service: &Service) -> Option<bool> {
         if service.health_check != HealthCheck::Inherited {
             return Some(service.health_check != HealthCheck::Disabled);
         }
-        let to = &unit.image()?.to;
+        let to = &step.image()?.to;
         let image = ImageRef::parse(&to.image).ok()?;
         let info = self.facts.image_info(&image.by_digest(to.digest.as_ref()?)).known()?;
         Some(info.config.health.first().is_some_and(|kind| kind != "NONE"))

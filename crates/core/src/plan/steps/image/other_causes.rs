@@ -11,10 +11,10 @@ use crate::swarm::{GroupKey, HealthState, Service, UpdateState, member_of};
 use crate::world::{OtherEdit, World};
 
 impl Planner<'_> {
-    /// Adds these warnings for the units that replace tasks.
+    /// Adds these warnings for the steps that replace tasks.
     pub(in crate::plan) fn other_causes(&mut self) {
         let world = self.world;
-        for unit in self.units.iter().filter(|step| step.effect.restarts > 0).filter_map(Step::image) {
+        for unit in self.steps.iter().filter(|step| step.effect.restarts > 0).filter_map(Step::image) {
             let Some(service) = world.services.get(&unit.service) else { continue };
             let is_rollback = self.kind == PlanKind::Rollback;
             if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
@@ -47,10 +47,10 @@ pub(in crate::plan) fn other_edit(world: &World, service: &Service, unit: Option
 }
 
 /// Warns about a rollback to an image that ran with another template than the present one.
-fn edit_since(world: &World, service: &Service, unit: &ImageStep) -> Option<Finding> {
-    let edit = world.edit_since(service, &unit.to.image)?;
+fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let edit = world.edit_since(service, &step.to.image)?;
     let message =
-        format!("{} changed since {} ran; {}", edited(&edit), clean(&short(&unit.to.image)), risk(world, service));
+        format!("{} changed since {} ran; {}", edited(&edit), clean(&short(&step.to.image)), risk(world, service));
     let hint = if edit.docker_undoes {
         way_out(service, &edit, true)
     } else {

@@ -15,7 +15,7 @@ use crate::plan::options::{
 use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DriftResolution, ImageStep, PlanKind, RedeployImage, Scope, SpecImage, Step,
-    StepKind, TaskImpact, UnitAction,
+    StepAction, StepKind, TaskImpact,
 };
 use crate::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::swarm::{
@@ -40,16 +40,16 @@ impl Planner<'_> {
             self.wants.insert(FactQuery::Versions);
         }
         let image = match &effective.origin {
-            ImageOrigin::Runs => return stays(self, UnitAction::None, vec![reason]),
+            ImageOrigin::Runs => return stays(self, StepAction::None, vec![reason]),
             _ => effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok()),
         };
-        let Some(image) = image else { return stays(self, UnitAction::Blocked, vec![reason]) };
+        let Some(image) = image else { return stays(self, StepAction::Blocked, vec![reason]) };
         if is_equivalent(service.image(), &image.text) {
             if let Some(said) = check::running_image_checks::by_tag(&image) {
                 let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);
                 self.findings.push(finding.hint(said.hint));
             }
-            return stays(self, UnitAction::None, vec![reason, "already has this image".into()]);
+            return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
         }
         let fact = self.facts.image(&image.text);
         if !fact.answered() {
@@ -61,7 +61,7 @@ impl Planner<'_> {
             _ => image.text.clone(),
         };
         if is_equivalent(service.image(), &target_text) {
-            return stays(self, UnitAction::None, vec![reason, "already has this image".into()]);
+            return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
         }
         if let Fact::Known { via: FactSource::Registry, .. } = fact
             && !self.facts.engine(&image.text).answered()
@@ -74,9 +74,9 @@ impl Planner<'_> {
         let ran = ran_here(self.world, self.group, service, &target_text);
         // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
         let action = match (check::blocks(&image, fact, ran), ran && self.kind == PlanKind::Rollback) {
-            (true, _) => UnitAction::Blocked,
-            (false, true) => UnitAction::Rollback,
-            (false, false) => UnitAction::Update,
+            (true, _) => StepAction::Blocked,
+            (false, true) => StepAction::Rollback,
+            (false, false) => StepAction::Update,
         };
         self.push(service, &target, action, vec![reason]);
     }
@@ -94,20 +94,20 @@ impl Planner<'_> {
         if stays(&restored) > stays(&target) && nodes.all(|node| admits(&target, node)) { restored } else { target }
     }
 
-    /// Adds a unit. Its findings about nodes and policy are added once all units are known.
+    /// Adds a step. Its findings about nodes and policy are added once all steps are known.
     pub(in crate::plan) fn push(
         &mut self,
         service: &Service,
         target: &EditableFields,
-        action: UnitAction,
+        action: StepAction,
         reasons: Vec<String>,
     ) {
         let moves = !edits(&service.places, target).is_empty();
-        let action = if !moves && action != UnitAction::Blocked { UnitAction::None } else { action };
+        let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
         let replaced = if action.is_active() { self.replaced(service, target) } else { target.clone() };
         let credentials =
             if action.is_active() { self.credentials(service, &target.image) } else { CredentialOrigin::Stored };
-        let effect = if action == UnitAction::None {
+        let effect = if action == StepAction::None {
             TaskImpact::default()
         } else {
             effect(service, target, self.world.tasks(&service.id))
@@ -130,7 +130,7 @@ impl Planner<'_> {
             lands: self.lands(service, target, action),
             ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
         };
-        self.units.push(Step {
+        self.steps.push(Step {
             member: member_of(service),
             hosts: self.world.all_hosts(service).join(","),
             reasons,
@@ -140,21 +140,21 @@ impl Planner<'_> {
         });
     }
 
-    /// Returns the nodes that the unit's tasks may run on; empty before the service's task history is
+    /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
     /// known.
-    fn lands(&self, service: &Service, target: &EditableFields, action: UnitAction) -> Vec<CandidateNode> {
-        if action == UnitAction::None || !self.world.knows_history(&service.id) {
+    fn lands(&self, service: &Service, target: &EditableFields, action: StepAction) -> Vec<CandidateNode> {
+        if action == StepAction::None || !self.world.knows_history(&service.id) {
             return Vec::new();
         }
         landings(self.world, self.group, service, &target.image)
     }
 
-    /// Adds the findings about the circumstances of a unit: its nodes, a running rollout, the update
+    /// Adds the findings about the circumstances of a step: its nodes, a running rollout, the update
     /// policy, the owner.
     pub(in crate::plan) fn place_findings(&mut self, at: usize, loads: &NodeLoads<'_>) {
-        let unit = &self.units[at];
-        // The checks of another number of replicas are made with its unit.
-        let Some(image) = unit.image().filter(|_| unit.action != UnitAction::None) else {
+        let unit = &self.steps[at];
+        // The checks of another number of replicas are made with its step.
+        let Some(image) = unit.image().filter(|_| unit.action != StepAction::None) else {
             return;
         };
         let Some(service) = self.world.services.get(&image.service) else { return };
@@ -183,7 +183,7 @@ impl Planner<'_> {
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
     /// policy does not have it yet, and nothing forbids it.
     pub(in crate::plan) fn switches_to_start_first(&self, service: &Service) -> bool {
-        self.manner.replacing == UpdateOrderOption::StartFirst
+        self.options.replacing == UpdateOrderOption::StartFirst
             && !service.policy.start_first
             && forbids_start_first(service).is_none()
     }
@@ -205,7 +205,7 @@ impl Planner<'_> {
 
     /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
     pub(in crate::plan) fn switches_to_stop_first(&self, service: &Service) -> bool {
-        self.manner.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
+        self.options.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
     }
 
     /// Returns the source of the registry credentials for an update.
@@ -215,7 +215,7 @@ impl Planner<'_> {
         };
         let moves = from.host != to.host;
         let previous = || service.previous.as_ref().and_then(|previous| ImageRef::parse(&previous.image).ok());
-        match (self.manner.sending, self.kind) {
+        match (self.options.sending, self.kind) {
             (CredentialPolicy::Operator, _) if self.has_login(&to.host) => CredentialOrigin::Operator,
             // A rollback never needs the operator's credentials: the engine keeps those of the previous
             // spec.
@@ -256,10 +256,10 @@ impl Planner<'_> {
         let stays =
             |work: &mut Self, action, why: &str| work.push(service, &service.places.clone(), action, vec![why.into()]);
         if matches!(service.mode, ServiceMode::Replicated(0)) {
-            return stays(self, UnitAction::None, "stopped: no task restarts");
+            return stays(self, StepAction::None, "stopped: no task restarts");
         }
         let Ok(image) = ImageRef::parse(service.image()) else {
-            return stays(self, UnitAction::Blocked, "its image is not a valid reference");
+            return stays(self, StepAction::Blocked, "its image is not a valid reference");
         };
         // Each node resolves a bare tag on its own: a redeploy pins the digest.
         let asks = by == RedeployImage::Tag || image.digest.is_none();
@@ -295,7 +295,7 @@ impl Planner<'_> {
         self.findings.extend(check::about_image(&case));
         let ran = same || ran_here(self.world, self.group, service, &target.image);
         let is_blocked = check::blocks(&named, self.facts.image(&named.text), ran);
-        let action = if is_blocked { UnitAction::Blocked } else { UnitAction::Update };
+        let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
         self.push(service, &target, action, vec![reason.to_owned()]);
         self.pin_along(service, &target.image);
     }

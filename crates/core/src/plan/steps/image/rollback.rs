@@ -1,4 +1,4 @@
-//! Rollback plans: their units and their pins.
+//! Rollback plans: their steps and their pins.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::image::{Digest, ImageRef};
 use crate::image_tag::constancy;
 use crate::pins::{PinDoc, PinScope, means};
 use crate::plan::planner::Planner;
-use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, Target, UnitAction};
+use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, Target};
 use crate::registry::FactQuery;
 use crate::swarm::{GroupKind, STACK_IMAGE, Service, SpecDifference, member_of};
 use crate::{check, pins};
@@ -68,7 +68,7 @@ impl Planner<'_> {
         let past = evidence(self.world, self.group, service, text);
         let reason = way.describe(&past);
         let Ok(image) = ImageRef::parse(text) else {
-            return self.push(service, &service.places.clone(), UnitAction::Blocked, vec![reason]);
+            return self.push(service, &service.places.clone(), StepAction::Blocked, vec![reason]);
         };
         let fact = self.facts.image(&image.text);
         if !fact.answered() {
@@ -120,9 +120,9 @@ impl Planner<'_> {
                 reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
             }
         }
-        self.push(service, &way.places, if is_update { UnitAction::Update } else { UnitAction::Rollback }, reasons);
+        self.push(service, &way.places, if is_update { StepAction::Update } else { StepAction::Rollback }, reasons);
         if let Some(unit) =
-            self.units.last_mut().filter(|unit| unit.action != UnitAction::None).and_then(Step::image_mut)
+            self.steps.last_mut().filter(|unit| unit.action != StepAction::None).and_then(Step::image_mut)
         {
             unit.unchecked = unchecked;
             unit.undoes_rollback = undoes_rollback(self.world, self.group, service, text);
@@ -371,13 +371,13 @@ impl Planner<'_> {
         }
     }
 
-    /// Returns the record of the change that is rolled back, if all its units are and no later change edited the pins.
+    /// Returns the record of the change that is rolled back, if all its steps are and no later change edited the pins.
     fn whole_change(&self, ways: &[(Service, RollbackTarget)]) -> Option<&ChangeRecord> {
         let change = ways.first()?.1.undoes.as_ref()?;
         let record = self.world.history(self.group).find(change)?.record.as_ref()?;
         let going: BTreeSet<_> = ways.iter().map(|(service, _)| Target::Service(&service.id)).collect();
         let all_same = ways.iter().all(|(_, way)| way.undoes.as_ref() == Some(change));
-        let whole = record.plan.active().all(|(_, unit)| going.contains(&unit.target()));
+        let whole = record.plan.active().all(|(_, step)| going.contains(&step.target()));
         let is_in_force = Self::doc(record.plan.pins_after.as_ref()).means_as(&Self::doc(self.pins_before.as_ref()));
         (all_same && whole && is_in_force).then_some(record)
     }

@@ -1,11 +1,11 @@
-//! The judgement of a unit that changes a node, by the node and by the tasks that have to leave it.
+//! The judgement of a step that changes a node, by the node and by the tasks that have to leave it.
 //!
 //! A drain is over when nothing that has to leave is left on the node, and every task that the plan expected elsewhere
 //! runs there. What the plan called lost or stranded is not waited for.
 
 use std::collections::BTreeMap;
 
-use crate::change::{EditedFieldsState, TaskLine, UnitVerdict, node_overtaken};
+use crate::change::{EditedFieldsState, TaskLine, Verdict, node_overtaken};
 use crate::id::{NodeId, ServiceId};
 use crate::journal::Direction;
 use crate::name_list::join_names;
@@ -13,7 +13,7 @@ use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast, plural};
 use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
 use crate::time::age;
 
-/// One observation of a unit's node, with the context to judge it.
+/// One observation of a step's node, with the context to judge it.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeObservation<'a> {
     /// The node as last read.
@@ -38,12 +38,12 @@ pub struct NodeObservation<'a> {
 /// The most tasks or services that a text names.
 const NAMED: usize = 3;
 
-/// Judges a unit that changes a node from one observation.
-pub fn assess_node(look: &NodeObservation<'_>) -> UnitVerdict {
+/// Judges a step that changes a node from one observation.
+pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
     if look.spot != EditedFieldsState::Target {
-        return UnitVerdict::Superseded { what: node_overtaken(look.node) };
+        return Verdict::Superseded { what: node_overtaken(look.node) };
     }
-    let waiting = |waits: String, stuck| UnitVerdict::Pending { waits, stuck };
+    let waiting = |waits: String, stuck| Verdict::Pending { waits, stuck };
     match look.action() {
         Some(NodeAction::Promote) if !look.node.is_reachable_manager() => {
             waiting("the other managers do not reach it yet".to_owned(), false)
@@ -51,9 +51,9 @@ pub fn assess_node(look: &NodeObservation<'_>) -> UnitVerdict {
         Some(NodeAction::Demote) if look.node.reachability.is_some() => {
             waiting("the managers still count it as one of them".to_owned(), false)
         }
-        _ if !look.is_drain() => UnitVerdict::Converged,
+        _ if !look.is_drain() => Verdict::Converged,
         _ => match (look.leaving().len(), look.missing().first()) {
-            (0, None) => UnitVerdict::Converged,
+            (0, None) => Verdict::Converged,
             (0, Some((forecast, successor))) => {
                 let (why, stuck) = look.explain(*successor);
                 let missing = look.missing();
@@ -308,7 +308,7 @@ mod tests {
         read(&look)
     }
 
-    fn judged(after: &str, tasks: &[Given]) -> UnitVerdict {
+    fn judged(after: &str, tasks: &[Given]) -> Verdict {
         observed(after, tasks, assess_node)
     }
 
@@ -369,10 +369,10 @@ mod tests {
                 )),
             ),
         ] {
-            let wanted = wanted
-                .map_or(UnitVerdict::Converged, |(waits, stuck)| UnitVerdict::Pending { waits: waits.into(), stuck });
+            let wanted =
+                wanted.map_or(Verdict::Converged, |(waits, stuck)| Verdict::Pending { waits: waits.into(), stuck });
             assert_eq!(judged("drain", &tasks), wanted);
         }
-        assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), UnitVerdict::Converged);
+        assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), Verdict::Converged);
     }
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use self::task_forecast::{TaskFate, TaskForecast, at_most};
 use super::{
-    Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepKind, Target, TaskImpact, TaskWords, UnitAction,
+    Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepAction, StepKind, Target, TaskImpact, TaskWords,
     Values,
 };
 use crate::id::{NodeId, ServiceId};
@@ -56,7 +56,7 @@ impl Describe for NodeStep {
         Target::Node(&self.node)
     }
 
-    fn label(&self, action: UnitAction) -> &'static str {
+    fn label(&self, action: StepAction) -> &'static str {
         self.action().map_or(action.label(), NodeAction::label)
     }
 

@@ -13,8 +13,8 @@ use crate::image::short;
 use crate::name_list::join_names;
 use crate::plan::planner::{Planner, plural};
 use crate::plan::{
-    CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, Step, StepKind, TaskFate, TaskForecast,
-    TaskImpact, UnitAction,
+    CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, Step, StepAction, StepKind, TaskFate,
+    TaskForecast, TaskImpact,
 };
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
@@ -92,7 +92,7 @@ impl<'a> Planner<'a> {
             let finding =
                 Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), format!("{state} already"));
             self.findings.push(finding);
-            self.push_node((node, action), (value, UnitAction::None), Vec::new(), Vec::new());
+            self.push_node((node, action), (value, StepAction::None), Vec::new(), Vec::new());
         }
         let leaving: BTreeSet<NodeId> =
             open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
@@ -104,7 +104,7 @@ impl<'a> Planner<'a> {
             |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
         for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
             let why = "first paused, so that it takes no tasks of the other nodes".to_owned();
-            self.push_node((node, NodeAction::Pause), ("active", UnitAction::Update), vec![why], Vec::new());
+            self.push_node((node, NodeAction::Pause), ("active", StepAction::Update), vec![why], Vec::new());
         }
         let stays = |node: &Node| node.takes_tasks() && !leaving.contains(&node.id);
         self.role_findings(&open);
@@ -125,7 +125,7 @@ impl<'a> Planner<'a> {
             if action == NodeAction::Drain && !self.world.nodes.values().any(stays) {
                 notes.insert(0, "no node of the swarm takes tasks then: nothing that stops starts again".to_owned());
             }
-            self.push_node((node, action), (before, UnitAction::Update), notes, tasks);
+            self.push_node((node, action), (before, StepAction::Update), notes, tasks);
         }
     }
 
@@ -149,11 +149,11 @@ impl<'a> Planner<'a> {
         NodeNames::new(self.world.nodes.values()).of(node)
     }
 
-    /// Adds the unit of one edit of a node.
+    /// Adds the step of one edit of a node.
     fn push_node(
         &mut self,
         (node, action): NodeTarget<'_>,
-        (before, doing): (&str, UnitAction),
+        (before, doing): (&str, StepAction),
         notes: Vec<String>,
         tasks: Vec<TaskForecast>,
     ) {
@@ -161,7 +161,7 @@ impl<'a> Planner<'a> {
         let effect = TaskImpact { restarts: tasks.len() as u64 - stays, stays, ..TaskImpact::default() };
         let step = NodeStep { node: node.id.clone(), edit: action.spec_edit(before), rest: node.rest.clone(), tasks };
         let member = self.node_name(node);
-        self.units.push(Step { member, notes, effect, ..Step::new(&node.hostname, doing, StepKind::Node(step)) });
+        self.steps.push(Step { member, notes, effect, ..Step::new(&node.hostname, doing, StepKind::Node(step)) });
     }
 }
 
@@ -497,7 +497,7 @@ mod tests {
         crash_loop(&mut world, named("crashing"), true);
         let draft = planned(&world, &["a"], NodeAction::Drain);
         assert_eq!(draft.wants, [].into());
-        let unit = &draft.plan.units[0];
+        let unit = &draft.plan.steps[0];
         let fate = |name: &str| {
             let task = unit.forecast().iter().find(|task| task.service == name).unwrap();
             (task.fate, task.is_last, task.returns_with.as_deref())
@@ -554,9 +554,9 @@ mod tests {
             planned(&world, &["a"], NodeAction::Drain).plan
         };
         let (between, running) = (plan_of(true), plan_of(false));
-        let told = |plan: &Plan| (plan.units[0].effect, plan.units[0].notes.clone(), plan.units[0].forecast_lines());
+        let told = |plan: &Plan| (plan.steps[0].effect, plan.steps[0].notes.clone(), plan.steps[0].forecast_lines());
         assert_eq!(told(&between), told(&running));
-        let unit = &between.units[0];
+        let unit = &between.steps[0];
         assert!(unit.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", unit.notes);
         // What the plan says to move is what the change waits for.
         let lines = unit.forecast_lines();
@@ -572,7 +572,7 @@ mod tests {
         let draft = planned(&world, &["a", "b"], NodeAction::Drain);
         let steps: Vec<_> = draft
             .plan
-            .units
+            .steps
             .iter()
             .map(|unit| (unit.name.as_str(), unit.plain_values().map(|values| (values.from, values.to)).unwrap()))
             .collect();
@@ -585,8 +585,8 @@ mod tests {
         ];
         assert_eq!(steps, wanted);
         // Alone, it would move to the other one.
-        assert_eq!(draft.plan.units[2].forecast()[0].fate, TaskFate::Stranded);
-        assert_eq!(planned(&world, &["a"], NodeAction::Drain).plan.units[0].forecast()[0].fate, TaskFate::Moves);
+        assert_eq!(draft.plan.steps[2].forecast()[0].fate, TaskFate::Stranded);
+        assert_eq!(planned(&world, &["a"], NodeAction::Drain).plan.steps[0].forecast()[0].fate, TaskFate::Moves);
     }
 
     #[test]
@@ -631,7 +631,7 @@ mod tests {
         };
         let mut facts = Facts::default();
         facts.learn("r/a:1", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
-        assert_eq!(drain(&facts).plan.units[0].forecast()[0].fate, MayStrand);
+        assert_eq!(drain(&facts).plan.steps[0].forecast()[0].fate, MayStrand);
         facts.forget_tags();
         assert_eq!(drain(&facts).wants, [FactQuery::Image("r/a:1".into())].into());
     }
@@ -745,7 +745,7 @@ mod tests {
             let of_a = plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint);
             (
                 of_a.collect::<Vec<_>>(),
-                plan.units.iter().find_map(|unit| unit.forecast_lines().first().cloned()).unwrap(),
+                plan.steps.iter().find_map(|unit| unit.forecast_lines().first().cloned()).unwrap(),
             )
         };
         let also = |member: &str| {
@@ -789,9 +789,9 @@ mod tests {
             plan.findings.iter().map(|one| (one.severity, one.code.as_str(), one.subject.as_str())).collect();
         let wanted = [(Code::NodeRemoval, "c"), (Code::TaskStranded, "bound")];
         assert_eq!(codes, wanted.map(|(code, subject)| (Severity::Warning, code.name(), subject)));
-        let notes = plan.units[0].notes.join("; ");
+        let notes = plan.steps[0].notes.join("; ");
         assert!(notes.contains("2 tasks on it (bound, web)") && notes.contains("disk=ssd"), "{notes}");
-        assert!(plan.is_irreversible() && plan.units[0].edits()[0].after.is_none());
+        assert!(plan.is_irreversible() && plan.steps[0].edits()[0].after.is_none());
         for (change, why) in [
             (&(|node: &mut Node| node.state = NodeState::Ready) as &dyn Fn(&mut Node), "only a node that is down"),
             (&|node| node.state = NodeState::Unknown, "only a node that is down"),
@@ -799,7 +799,7 @@ mod tests {
             (&|node| node.reachability = Some("unreachable".into()), "it is a manager"),
         ] {
             let plan = removed(change);
-            assert_eq!((plan.units[0].action, plan.findings.len()), (UnitAction::Blocked, 1));
+            assert_eq!((plan.steps[0].action, plan.findings.len()), (StepAction::Blocked, 1));
             assert!(plan.findings[0].message.contains(why), "{:?}", plan.findings);
         }
         assert_ne!(plan.id, removed(&|node| node.availability = Availability::Drain).id, "it was edited meanwhile");
@@ -835,7 +835,7 @@ mod tests {
             replaced(&mut world, &bound, &state);
             replaced(&mut world, &web, &state);
             let now = planned(&world, &["a"], NodeAction::Drain).plan;
-            let unit = &now.units[0];
+            let unit = &now.steps[0];
             let fates: Vec<_> = unit.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
             assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
             assert!(unit.notes[0].starts_with("3 tasks stop at once"), "{:?}", unit.notes);

@@ -1,37 +1,37 @@
-//! The judgement of a unit that sets the number of replicas. Scaling restarts no task, so only what it adds or ends counts:
+//! The judgement of a step that sets the number of replicas. Scaling restarts no task, so only what it adds or ends counts:
 //! a present task that fails meanwhile fails for a reason of its own.
 
 use std::collections::BTreeSet;
 
-use crate::change::{EditedFieldsState, ReplicaChange, UnitObservation, UnitVerdict, replicas_set, waiting};
+use crate::change::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, replicas_set, waiting};
 use crate::swarm::{Task, TaskState};
 
-/// Judges a unit that sets the number of replicas.
-pub fn assess_scale(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
+/// Judges a step that sets the number of replicas.
+pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
     if look.spot != EditedFieldsState::Target {
-        return UnitVerdict::Superseded { what: replicas_set(look.service) };
+        return Verdict::Superseded { what: replicas_set(look.service) };
     }
     if scaling.to < scaling.from { ends(look, scaling) } else { starts(look, scaling) }
 }
 
 /// Judges the new tasks: they have to run. Those that ran before are not waited for.
-fn starts(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
+fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
     if let Some(task) = look.failure() {
-        return UnitVerdict::Failed { why: look.describe(task) };
+        return Verdict::Failed { why: look.describe(task) };
     }
     let (up, wanted) = (look.up().len() as u64, scaling.to - scaling.from);
     // An older task may have taken a slot that was free before, so the whole number counts too.
-    if up >= wanted || running(look) >= scaling.to { UnitVerdict::Converged } else { look.missing(up, wanted) }
+    if up >= wanted || running(look) >= scaling.to { Verdict::Converged } else { look.missing(up, wanted) }
 }
 
 /// Judges the tasks that have to end.
-fn ends(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
+fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
     let wanted = look.tasks.iter().filter(|task| task.desired <= TaskState::Running).filter_map(|task| task.slot);
     if wanted.collect::<BTreeSet<u64>>().len() as u64 > scaling.to {
         return waiting("the engine has not chosen yet which tasks end", false);
     }
     let mut ending = look.tasks.iter().filter(|task| task.desired == TaskState::Remove && !task.state.is_over());
-    let Some(first) = ending.next() else { return UnitVerdict::Converged };
+    let Some(first) = ending.next() else { return Verdict::Converged };
     let more = match ending.count() {
         0 => String::new(),
         more => format!(", and for {more} more"),
@@ -46,7 +46,7 @@ fn ends(look: &UnitObservation<'_>, scaling: ReplicaChange<'_>) -> UnitVerdict {
 }
 
 /// Counts the slots with a running task on a node that responds.
-fn running(look: &UnitObservation<'_>) -> u64 {
+fn running(look: &ServiceObservation<'_>) -> u64 {
     let runs =
         |task: &&Task| task.state == TaskState::Running && task.desired <= TaskState::Running && look.is_heard(task);
     let slots: BTreeSet<u64> = look.tasks.iter().filter(runs).filter_map(|task| task.slot).collect();
@@ -56,7 +56,7 @@ fn running(look: &UnitObservation<'_>) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::change::{EditedFieldsState, ReplicaChange, UnitObservation, UnitVerdict};
+    use crate::change::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict};
     use crate::journal::Direction;
     use crate::swarm::{Node, NodeState, ServiceMode};
     use std::time::Duration;
@@ -71,7 +71,7 @@ mod tests {
         (from, to): (u64, u64),
         tasks: &[(u64, TaskState, TaskState, i64)],
         edit: impl Fn(&mut Vec<Node>, &mut Service, &mut EditedFieldsState),
-    ) -> UnitVerdict {
+    ) -> Verdict {
         let mut service = sample::service("web", IMAGE);
         service.mode = ServiceMode::Replicated(to);
         let (mut nodes, mut spot) = (vec![sample::node("a"), sample::node("b")], EditedFieldsState::Target);
@@ -84,7 +84,7 @@ mod tests {
         let tasks: Vec<Task> = tasks.iter().enumerate().map(task).collect();
         let nodes = crate::swarm::nodes_by_id(nodes);
         let slots: BTreeSet<u64> = (1..=from).collect();
-        let look = UnitObservation {
+        let look = ServiceObservation {
             service: &service,
             tasks: &tasks,
             nodes: &nodes,
@@ -100,9 +100,9 @@ mod tests {
         assess_scale(&look, look.scaling.unwrap())
     }
 
-    fn waits(verdict: &UnitVerdict) -> (&str, bool) {
+    fn waits(verdict: &Verdict) -> (&str, bool) {
         match verdict {
-            UnitVerdict::Pending { waits, stuck } => (waits, *stuck),
+            Verdict::Pending { waits, stuck } => (waits, *stuck),
             other => panic!("{other:?}"),
         }
     }
@@ -115,16 +115,16 @@ mod tests {
         let up = |tasks: &[(u64, TaskState, TaskState, i64)]| {
             verdict((1, 3), &[std::slice::from_ref(&old), tasks].concat(), same)
         };
-        assert_eq!(up(&[(2, Running, Running, 20), (3, Running, Running, 10)]), UnitVerdict::Converged);
+        assert_eq!(up(&[(2, Running, Running, 20), (3, Running, Running, 10)]), Verdict::Converged);
         let one = up(&[(2, Running, Running, 20), (3, Starting, Running, 10)]);
         assert!(waits(&one).0.starts_with("1 of 2 tasks run as planned; the next is starting on a"), "{one:?}");
         let pending = up(&[(2, Running, Running, 20), (3, Pending, Running, 10)]);
         assert_eq!(waits(&pending), ("1 of 2 tasks run as planned; the next has no node yet (pending)", true));
         let failed = up(&[(2, Running, Running, 20), (3, Failed, Shutdown, 10)]);
-        assert!(matches!(failed, UnitVerdict::Failed { why } if why.starts_with("failed on a")));
+        assert!(matches!(failed, Verdict::Failed { why } if why.starts_with("failed on a")));
         // A present task that fails meanwhile is nothing that scaling did, and may be why it is scaled.
         let overloaded = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1), (2, Running, Running, 20)];
-        assert_eq!(verdict((1, 2), &overloaded, same), UnitVerdict::Converged);
+        assert_eq!(verdict((1, 2), &overloaded, same), Verdict::Converged);
     }
 
     #[test]
@@ -137,11 +137,11 @@ mod tests {
         assert_eq!(waits(&verdict((2, 1), &ending, same)), ("waiting for the task on b to stop", false));
         let down = verdict((2, 1), &ending, |nodes, _, _| nodes[1].state = NodeState::Down);
         assert_eq!(waits(&down), ("a task is on b, which does not respond (down): it may still run there", true));
-        assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), UnitVerdict::Converged);
-        assert_eq!(verdict((2, 0), &[], same), UnitVerdict::Converged);
+        assert_eq!(verdict((2, 1), &[(1, Running, Running, 900)], same), Verdict::Converged);
+        assert_eq!(verdict((2, 0), &[], same), Verdict::Converged);
         // What fails anyway does not hold up a stop.
         let looping = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1)];
-        assert_eq!(verdict((2, 1), &looping, same), UnitVerdict::Converged);
+        assert_eq!(verdict((2, 1), &looping, same), Verdict::Converged);
     }
 
     #[test]
@@ -150,6 +150,6 @@ mod tests {
             *spot = EditedFieldsState::Diverged;
             service.mode = ServiceMode::Replicated(7);
         });
-        assert_eq!(other, UnitVerdict::Superseded { what: "another client set 7 replicas".into() });
+        assert_eq!(other, Verdict::Superseded { what: "another client set 7 replicas".into() });
     }
 }

@@ -6,8 +6,8 @@ pub(in crate::plan) mod planning;
 use serde_json::Value;
 
 use super::{
-    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepKind,
-    StepService, Target, TaskWords, UnitAction, Values,
+    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
+    StepKind, StepService, Target, TaskWords, Values,
 };
 use crate::id::ServiceId;
 use crate::journal::Direction;
@@ -54,9 +54,9 @@ impl Describe for ScaleStep {
         Target::Service(&self.service)
     }
 
-    fn label(&self, action: UnitAction) -> &'static str {
+    fn label(&self, action: StepAction) -> &'static str {
         match self.replicas(Direction::Forward) {
-            _ if action != UnitAction::Update => action.label(),
+            _ if action != StepAction::Update => action.label(),
             Replicas { to: 0, .. } => "stop",
             Replicas { from: 0, .. } => "start",
             _ => "scale",

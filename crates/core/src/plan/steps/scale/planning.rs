@@ -10,11 +10,11 @@ use crate::check::replicas::{self, PlannedReplicas};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::id::ChangeId;
-use crate::journal::{ChangeEntry, Direction, UnitState};
+use crate::journal::{ChangeEntry, Direction, StepState};
 use crate::plan::planner::Planner;
 use crate::plan::{
-    CandidateNode, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage, Step, StepKind,
-    TaskImpact, UnitAction, plural,
+    CandidateNode, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage, Step,
+    StepAction, StepKind, TaskImpact, plural,
 };
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
@@ -27,7 +27,7 @@ struct NewNumber {
     value: Option<Value>,
     /// The number that the value means.
     count: u64,
-    action: UnitAction,
+    action: StepAction,
     reason: String,
 }
 
@@ -47,7 +47,7 @@ impl Planner<'_> {
                 ReplicaTarget::Count(count) => (*count, reason(now, *count)),
                 ReplicaTarget::Start => self.before_stop(service, now),
             };
-            let to = NewNumber { value: Some(count.into()), count, action: UnitAction::Update, reason };
+            let to = NewNumber { value: Some(count.into()), count, action: StepAction::Update, reason };
             self.set_replicas(service, now, to, &mut loads);
         }
     }
@@ -87,7 +87,7 @@ impl Planner<'_> {
             let to = NewNumber {
                 value: scale.edit.before.clone(),
                 count: before,
-                action: UnitAction::Rollback,
+                action: StepAction::Rollback,
                 reason: "goes back to the number before the change".to_owned(),
             };
             self.set_replicas(service, now, to, &mut loads);
@@ -128,7 +128,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Adds the unit that sets the number of replicas of a service, with its findings.
+    /// Adds the step that sets the number of replicas of a service, with its findings.
     fn set_replicas<'b>(&mut self, service: &'b Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'b>)
     where
         Self: 'b,
@@ -142,7 +142,7 @@ impl Planner<'_> {
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
         let is_change = count != now;
-        let action = if is_change { action } else { UnitAction::None };
+        let action = if is_change { action } else { StepAction::None };
         let running = self.world.health(&service.id).map_or(now, |health| health.running.min(now));
         let edit = SpecEdit { path: REPLICAS.to_owned(), before: service.replicas.clone(), after: value, kept: false };
         let (mut notes, mut lands) = (Vec::new(), Vec::new());
@@ -154,7 +154,7 @@ impl Planner<'_> {
             } else {
                 notes = shrinkage(self.world.tasks(&service.id), service, running, (now, count));
             }
-            if action == UnitAction::Rollback {
+            if action == StepAction::Rollback {
                 notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
             } else if count > now {
                 notes.push(format!("if a new task fails, pinnace returns it to {}", counted(now)));
@@ -167,7 +167,7 @@ impl Planner<'_> {
         } else {
             StepKind::Image(ImageStep { fared, ..ImageStep::new(id, image.clone(), image, rest) })
         };
-        self.units.push(Step {
+        self.steps.push(Step {
             member: member_of(service),
             hosts: self.world.hosts(service).join(","),
             reasons: vec![reason],
@@ -244,11 +244,11 @@ fn reason(now: u64, to: u64) -> String {
 
 /// Returns the number of replicas that a service had in a change, other than 0: the one that it set, else the one before.
 fn last_number(entry: &ChangeEntry, service: &Service) -> Option<u64> {
-    let units = entry.record.iter().flat_map(|record| record.plan.units.iter().enumerate());
-    let mut set = units.filter(|(_, unit)| unit.is_on(&service.id));
-    set.find_map(|(at, unit)| {
-        let Replicas { from: before, to: after } = unit.replicas()?;
-        let is_set = !matches!(entry.unit_state(at), UnitState::Untouched | UnitState::RolledBack);
+    let steps = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
+    let mut set = steps.filter(|(_, step)| step.is_on(&service.id));
+    set.find_map(|(at, step)| {
+        let Replicas { from: before, to: after } = step.replicas()?;
+        let is_set = !matches!(entry.step_state(at), StepState::Untouched | StepState::RolledBack);
         [after, before].into_iter().skip(usize::from(!is_set)).find(|count| *count > 0)
     })
 }
@@ -357,7 +357,7 @@ mod tests {
     }
 
     /// Applies a plan to the world, as the executor and the engine would.
-    fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, unit: UnitState) -> String {
+    fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, unit: StepState) -> String {
         let seq = plan.parent + 1;
         let change = format!("change-{seq}");
         let labels = SlotContent {
@@ -393,7 +393,7 @@ mod tests {
             extra: serde_json::Map::new(),
         };
         world.apply(Observation::Record { change: change.clone().into(), record: Some(Box::new(record)) }, sample::NOW);
-        if let (Some(Replicas { to, .. }), UnitState::Done) = (plan.units[0].replicas(), unit) {
+        if let (Some(Replicas { to, .. }), StepState::Done) = (plan.steps[0].replicas(), unit) {
             set(world, to);
         }
         change
@@ -415,8 +415,8 @@ mod tests {
         let world = world(|_| ());
         let up = draft(&world, &to(ReplicaTarget::Count(5)));
         assert!(up.wants.is_empty() && up.plan.findings.is_empty(), "{up:?}");
-        let unit = &up.plan.units[0];
-        assert_eq!((up.plan.v, up.plan.kind, unit.action), (2, PlanKind::Scale, UnitAction::Update));
+        let unit = &up.plan.steps[0];
+        assert_eq!((up.plan.v, up.plan.kind, unit.action), (2, PlanKind::Scale, StepAction::Update));
         assert_eq!(
             unit.edits(),
             [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]
@@ -428,8 +428,8 @@ mod tests {
         assert!(nodes == ["a", "b", "c"] || unit.notes[1] == "room on a, b, c", "{unit:?}");
         assert_eq!(plan_needs(&up, &Consent::default()).first(), None);
         let down = draft(&world, &to(ReplicaTarget::Count(1)));
-        assert_eq!(down.plan.units[0].notes[0], "2 tasks end: slots 2, 3; slot 1 stays");
-        assert!(down.plan.units[0].notes[1].contains("logs"));
+        assert_eq!(down.plan.steps[0].notes[0], "2 tasks end: slots 2, 3; slot 1 stays");
+        assert!(down.plan.steps[0].notes[1].contains("logs"));
         let same = draft(&world, &to(ReplicaTarget::Count(3)));
         assert!(same.plan.has_nothing_to_do() && messages(&same).contains("it has 3 replicas already"));
     }
@@ -446,15 +446,15 @@ mod tests {
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
         let up = draft(&world, &to(ReplicaTarget::Count(4))).plan;
         assert_eq!(
-            (up.units[0].effect.describe(), &*up.units[0].notes[0]),
+            (up.steps[0].effect.describe(), &*up.steps[0].notes[0]),
             ("1 start, 0 stay".into(), "1 task starts, none runs now")
         );
         let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
         assert_eq!(
-            (stop.units[0].effect.describe(), &*stop.units[0].notes[0]),
+            (stop.steps[0].effect.describe(), &*stop.steps[0].notes[0]),
             ("no task runs".into(), "no task runs now")
         );
-        assert!(!stop.units[0].notes.concat().contains("to stop"), "{:?}", stop.units[0].notes);
+        assert!(!stop.steps[0].notes.concat().contains("to stop"), "{:?}", stop.steps[0].notes);
     }
 
     #[test]
@@ -462,13 +462,13 @@ mod tests {
         let mut world = world(|service| (service.mode, service.replicas) = (ServiceMode::Replicated(1), None));
         let up = draft(&world, &to(ReplicaTarget::Count(2))).plan;
         assert_eq!(
-            (up.units[0].edits()[0].before.as_ref(), up.units[0].replicas()),
+            (up.steps[0].edits()[0].before.as_ref(), up.steps[0].replicas()),
             (None, Some(Replicas { from: 1, to: 2 }))
         );
-        let change = carry_out(&mut world, &up, ChangeState::Done, UnitState::Done);
+        let change = carry_out(&mut world, &up, ChangeState::Done, StepState::Done);
         let goal = Goal::Back { group: group(), scope: Scope::Group, to: Some(RollbackChoice::Change(change.into())) };
         let back = draft(&world, &goal).plan;
-        let edit = &back.units[0].edits()[0];
+        let edit = &back.steps[0].edits()[0];
         assert_eq!((edit.before.as_ref(), edit.after.as_ref()), (Some(&2.into()), None));
     }
 
@@ -476,16 +476,16 @@ mod tests {
     fn a_start_brings_back_the_number_that_the_journal_has() {
         let mut world = world(|_| ());
         let stop = draft(&world, &to(ReplicaTarget::Count(0))).plan;
-        assert_eq!(stop.units[0].label(), "stop");
-        carry_out(&mut world, &stop, ChangeState::Done, UnitState::Done);
+        assert_eq!(stop.steps[0].label(), "stop");
+        carry_out(&mut world, &stop, ChangeState::Done, StepState::Done);
         let start = draft(&world, &to(ReplicaTarget::Start)).plan;
-        assert_eq!((start.units[0].replicas(), start.units[0].label()), (Some(Replicas { from: 0, to: 3 }), "start"));
+        assert_eq!((start.steps[0].replicas(), start.steps[0].label()), (Some(Replicas { from: 0, to: 3 }), "start"));
         // Without a change that names it, nothing is guessed.
         let mut unknown = self::world(|service| service.mode = ServiceMode::Replicated(0));
         let start = draft(&unknown, &to(ReplicaTarget::Start)).plan;
         assert!(
-            start.units[0].replicas() == Some(Replicas { from: 3, to: 1 })
-                && start.units[0].reasons[0].contains("no change says")
+            start.steps[0].replicas() == Some(Replicas { from: 3, to: 1 })
+                && start.steps[0].reasons[0].contains("no change says")
         );
         set(&mut unknown, 4);
         assert!(draft(&unknown, &to(ReplicaTarget::Start)).plan.has_nothing_to_do());
@@ -495,17 +495,17 @@ mod tests {
     fn a_change_is_taken_back_unless_the_number_is_not_its_own_any_more() {
         let mut world = world(|_| ());
         let up = draft(&world, &to(ReplicaTarget::Count(5))).plan;
-        let change = carry_out(&mut world, &up, ChangeState::Done, UnitState::Done);
+        let change = carry_out(&mut world, &up, ChangeState::Done, StepState::Done);
         let goal = Goal::Back { group: group(), scope: Scope::Group, to: Some(RollbackChoice::Change(change.into())) };
         let back = draft(&world, &goal).plan;
         assert_eq!(
-            (back.units[0].replicas(), back.units[0].action),
-            (Some(Replicas { from: 5, to: 3 }), UnitAction::Rollback)
+            (back.steps[0].replicas(), back.steps[0].action),
+            (Some(Replicas { from: 5, to: 3 }), StepAction::Rollback)
         );
         assert!(back.is_rollback() && !up.is_rollback() && back.kind == PlanKind::Scale);
         set(&mut world, 7);
         let late = draft(&world, &goal);
-        assert_eq!(late.plan.units[0].action, UnitAction::Blocked);
+        assert_eq!(late.plan.steps[0].action, StepAction::Blocked);
         assert!(
             messages(&late).contains("it has 7 replicas now, not the 5 that this change set"),
             "{}",
@@ -532,12 +532,12 @@ mod tests {
             other => panic!("{other:?}"),
         };
         assert_eq!(target(&world), "r/web:0");
-        for (count, state) in [(5, UnitState::Done), (2, UnitState::Failed)] {
+        for (count, state) in [(5, StepState::Done), (2, StepState::Failed)] {
             let plan = draft(&world, &to(ReplicaTarget::Count(count))).plan;
             carry_out(
                 &mut world,
                 &plan,
-                if state == UnitState::Done { ChangeState::Done } else { ChangeState::Failed },
+                if state == StepState::Done { ChangeState::Done } else { ChangeState::Failed },
                 state,
             );
             let tasks = [Task {
@@ -562,7 +562,7 @@ mod tests {
         {
             let world = world(|service| service.mode = mode.clone());
             let draft = draft(&world, &to(ReplicaTarget::Count(2)));
-            assert!(draft.plan.units.is_empty() && !plan_needs(&draft, &Consent::default()).is_empty());
+            assert!(draft.plan.steps.is_empty() && !plan_needs(&draft, &Consent::default()).is_empty());
             assert!(messages(&draft).contains(why), "{}", messages(&draft));
         }
     }

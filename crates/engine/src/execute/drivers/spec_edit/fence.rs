@@ -13,7 +13,7 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::EditedFieldsState;
 use pinnace_core::check::planned_update::one_shot;
-use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::EditedObject;
 use pinnace_core::swarm::UpdateState;
 
@@ -56,18 +56,18 @@ pub(super) async fn fence<K: SpecEditor>(
 ///
 /// Either the POST was never carried out and cannot be any more, so the step is as before. Or it was carried out, the update
 /// failed, and the engine rolled back: the update status shows this, as any other post would have cleared it.
-fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<UnitState> {
+fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepState> {
     let engine_went_back = matches!(
         rollout(revision.object()),
         Some(UpdateState::RollbackStarted | UpdateState::RollbackPaused | UpdateState::RollbackCompleted)
     );
     match revision.fields(turn) {
         EditedFieldsState::Target => None,
-        EditedFieldsState::Diverged => Some(UnitState::Superseded),
+        EditedFieldsState::Diverged => Some(StepState::Superseded),
         EditedFieldsState::Origin if turn.direction == Direction::Forward && !engine_went_back => {
-            Some(UnitState::Untouched)
+            Some(StepState::Untouched)
         }
-        EditedFieldsState::Origin => Some(UnitState::Failed),
+        EditedFieldsState::Origin => Some(StepState::Failed),
     }
 }
 

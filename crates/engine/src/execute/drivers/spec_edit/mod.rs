@@ -15,8 +15,8 @@ use super::{Driver, Turn};
 use crate::docker::{Docker, DockerError, SpecEditState, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, UnitStep, has_target};
-use pinnace_core::journal::{Direction, UnitState, UpdateIntent};
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, has_target};
+use pinnace_core::journal::{Direction, StepState, UpdateIntent};
 use pinnace_core::plan::{EditedObject, SpecEdit, Step};
 use pinnace_core::problem::Problem;
 use pinnace_core::swarm::UntouchedHash;
@@ -218,7 +218,7 @@ async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Re
     let mut posted = if let Some(problem) = kind.verify(run, turn).await? {
         UpdateResult::Refused(problem)
     } else {
-        run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Check, direction });
+        run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Check, direction });
         bring(kind, run, turn).await?
     };
     if matches!(posted, UpdateResult::Refused(_)) && run.settle_doubt().await? {
@@ -231,9 +231,9 @@ async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Re
     let (problem, state) = match posted {
         UpdateResult::Stopped => return Ok(()),
         UpdateResult::Applied(known) => return converge(kind, run, turn, known).await,
-        UpdateResult::Superseded(problem) => (problem, UnitState::Superseded),
-        UpdateResult::Refused(problem) if direction == Direction::Forward => (problem, UnitState::RolledBack),
-        UpdateResult::Refused(problem) => (problem, UnitState::Failed),
+        UpdateResult::Superseded(problem) => (problem, StepState::Superseded),
+        UpdateResult::Refused(problem) if direction == Direction::Forward => (problem, StepState::RolledBack),
+        UpdateResult::Refused(problem) => (problem, StepState::Failed),
     };
     run.fail(at, problem);
     run.mark(at, state, None).await
@@ -243,7 +243,7 @@ async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Re
 async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;
-    let state = if is_forward { UnitState::Updating } else { UnitState::RollingBack };
+    let state = if is_forward { StepState::Updating } else { StepState::RollingBack };
     let superseded = |why| Ok(UpdateResult::Superseded(K::Revision::overtaken(why)));
     let (mut tries, mut ready) = (0, None::<Preparation>);
     loop {
@@ -283,7 +283,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         let intent = UpdateIntent { unit: at, index: revision.index(), direction };
         run.mark(at, state, Some(intent)).await?;
         if is_first {
-            run.emit(ChangeEventKind::Phase { unit: at, phase: UnitStep::Update, direction });
+            run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Update, direction });
         }
         tries += 1;
         if let Err(fault) = post(run, turn, &revision, &prepared.auth).await? {
@@ -361,13 +361,13 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
         return Ok(());
     }
     let (state, problem) = match read(kind, run, &mut 0).await? {
-        None => (UnitState::Superseded, K::Revision::removed()),
+        None => (StepState::Superseded, K::Revision::removed()),
         Some(now) if has_target(&run.record.plan, &run.progress, turn.at, now.object()) => return Ok(()),
         Some(now) if now.object().engine_went_back() => (
-            UnitState::RolledBack,
+            StepState::RolledBack,
             Problem::new("the engine rolled it back", "look at the errors of its tasks, then plan again"),
         ),
-        Some(now) => (UnitState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
+        Some(now) => (StepState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
     };
     run.fail(turn.at, Problem { why: format!("after its update, {}", problem.why), ..problem });
     // The slot keeps naming the POST in doubt.

@@ -9,9 +9,9 @@ use crate::execute::drivers::Turn;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{
-    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, TaskLine, UnitStep, UnitVerdict, after, stuck,
+    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, StepPhase, TaskLine, Verdict, after, stuck,
 };
-use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::problem::Problem;
 
 /// The interval between two readings.
@@ -95,11 +95,11 @@ pub(super) async fn converge<K: SpecEditor>(
         let is_forward = turn.direction == Direction::Forward;
         let (state, problem) = match end {
             WatchEnd::Interrupted => return Ok(()),
-            WatchEnd::Converged => (if is_forward { UnitState::Done } else { UnitState::RolledBack }, None),
-            WatchEnd::Failed(problem) => (UnitState::Failed, Some(problem)),
-            WatchEnd::Superseded(problem) => (UnitState::Superseded, Some(problem)),
+            WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
+            WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),
+            WatchEnd::Superseded(problem) => (StepState::Superseded, Some(problem)),
             WatchEnd::RolledBackByEngine(why) => {
-                (if is_forward { UnitState::RollingBack } else { UnitState::Failed }, Some(failure(why)))
+                (if is_forward { StepState::RollingBack } else { StepState::Failed }, Some(failure(why)))
             }
         };
         if let Some(problem) = problem {
@@ -107,7 +107,7 @@ pub(super) async fn converge<K: SpecEditor>(
             run.fail(turn.at, problem);
         }
         run.mark(turn.at, state, None).await?;
-        if state != UnitState::RollingBack {
+        if state != StepState::RollingBack {
             return Ok(());
         }
         turn.direction = Direction::Back;
@@ -134,7 +134,7 @@ async fn pause(run: &mut ChangeRun) -> Result<(), LeaseLost> {
 
 impl<'a> Watch<'a> {
     fn begin(run: &mut ChangeRun, turn: Turn<'a>) -> Self {
-        run.emit(ChangeEventKind::Phase { unit: turn.at, phase: UnitStep::Converge, direction: turn.direction });
+        run.emit(ChangeEventKind::Phase { unit: turn.at, phase: StepPhase::Converge, direction: turn.direction });
         let now = run.cluster.docker.clock().boottime();
         Self {
             turn,
@@ -165,11 +165,11 @@ impl<'a> Watch<'a> {
         run: &mut ChangeRun,
         tasks: impl IntoIterator<Item = TaskLine>,
         update: String,
-        verdict: &UnitVerdict,
+        verdict: &Verdict,
     ) {
         let tasks: Vec<TaskLine> = tasks.into_iter().take(SHOWN).collect();
-        let waits = if let UnitVerdict::Pending { waits, .. } = verdict { waits.clone() } else { String::new() };
-        let known = run.progress.units.get(self.turn.at);
+        let waits = if let Verdict::Pending { waits, .. } = verdict { waits.clone() } else { String::new() };
+        let known = run.progress.steps.get(self.turn.at);
         if !known.is_some_and(|known| known.tasks == tasks && known.update == update && known.waits == waits) {
             run.emit(ChangeEventKind::Tasks { unit: self.turn.at, tasks, update, waits });
         }
@@ -182,7 +182,7 @@ impl<'a> Watch<'a> {
             Some(arrived) if arrived.value == self.up.value => arrived.since,
             _ => {
                 if !self.settle.is_zero() {
-                    self.enter(run, UnitStep::Settle);
+                    self.enter(run, StepPhase::Settle);
                 }
                 self.arrived = Some(Since { value: self.up.value.clone(), since: now });
                 now
@@ -211,7 +211,7 @@ impl<'a> Watch<'a> {
         now: Duration,
     ) -> Option<WatchEnd> {
         if self.arrived.take().is_some() {
-            self.enter(run, UnitStep::Converge);
+            self.enter(run, StepPhase::Converge);
         }
         self.moves_on(run, waits, now);
         let limit =
@@ -231,7 +231,7 @@ impl<'a> Watch<'a> {
         Some(self.given_up())
     }
 
-    fn enter(&self, run: &mut ChangeRun, phase: UnitStep) {
+    fn enter(&self, run: &mut ChangeRun, phase: StepPhase) {
         run.emit(ChangeEventKind::Phase { unit: self.turn.at, phase, direction: self.turn.direction });
     }
 

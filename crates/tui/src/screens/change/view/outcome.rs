@@ -7,7 +7,7 @@ use pinnace_core::change::{Question, contradiction_note};
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::image_at;
-use pinnace_core::journal::{ChangeState, UnitState};
+use pinnace_core::journal::{ChangeState, StepState};
 use pinnace_core::name_list::join_names;
 use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService};
 use pinnace_core::sanitize::clean;
@@ -80,13 +80,13 @@ impl<'a> ChangeView<'a> {
             return None;
         }
         let (mut new, mut unsure, mut others) = (Vec::new(), Vec::new(), Vec::new());
-        for (at, unit) in plan.active().filter(|(at, _)| !self.seen.edited.contains(at)) {
-            match self.seen.progress.units.get(at)?.state {
-                UnitState::Done => new.push(clean(&unit.name)),
-                UnitState::Updating | UnitState::Failed | UnitState::RollingBack => unsure.push(clean(&unit.name)),
-                UnitState::Untouched | UnitState::RolledBack => others.push(clean(&unit.name)),
+        for (at, step) in plan.active().filter(|(at, _)| !self.seen.edited.contains(at)) {
+            match self.seen.progress.steps.get(at)?.state {
+                StepState::Done => new.push(clean(&step.name)),
+                StepState::Updating | StepState::Failed | StepState::RollingBack => unsure.push(clean(&step.name)),
+                StepState::Untouched | StepState::RolledBack => others.push(clean(&step.name)),
                 // What another client did is said in a sentence of its own.
-                UnitState::Superseded => {}
+                StepState::Superseded => {}
             }
         }
         let verb = |names: &[String], one, several| if names.len() == 1 { one } else { several };
@@ -146,26 +146,26 @@ impl<'a> ChangeView<'a> {
         let world = &self.model.clusters[self.screen.cluster].world;
         let mut all: Vec<(&str, Vec<PlacedImageStep<'_>>)> = Vec::new();
         for placed @ PlacedImageStep { at, image: step, .. } in self.seen.plan?.image_steps() {
-            let is_back = self.seen.progress.units.get(at).is_some_and(|unit| unit.state == UnitState::RolledBack);
+            let is_back = self.seen.progress.steps.get(at).is_some_and(|unit| unit.state == StepState::RolledBack);
             if !is_back || self.seen.edited.contains(&at) || step.keeps_image() {
                 continue;
             }
             match all.iter_mut().find(|(image, _)| *image == step.from.image) {
-                Some((_, units)) => units.push(placed),
+                Some((_, steps)) => steps.push(placed),
                 None => all.push((&step.from.image, vec![placed])),
             }
         }
-        let line = |(image, units): &(&str, Vec<PlacedImageStep<'_>>)| {
+        let line = |(image, steps): &(&str, Vec<PlacedImageStep<'_>>)| {
             // The cluster's lists may be older than the rollback.
             let is_seen = |unit: &PlacedImageStep<'_>| {
                 world.services.get(&unit.image.service).is_some_and(|one| one.image() == *image)
             };
-            let runs = units.iter().all(|unit| is_seen(unit) && world.state(&unit.image.service) == HealthState::Ok);
-            let (name, verb) = match (units.as_slice(), runs) {
+            let runs = steps.iter().all(|unit| is_seen(unit) && world.state(&unit.image.service) == HealthState::Ok);
+            let (name, verb) = match (steps.as_slice(), runs) {
                 ([unit], true) => (clean(&unit.step.name), "runs"),
                 ([unit], false) => (clean(&unit.step.name), "has"),
-                (units, true) => (format!("{} services", units.len()), "run"),
-                (units, false) => (format!("{} services", units.len()), "have"),
+                (steps, true) => (format!("{} services", steps.len()), "run"),
+                (steps, false) => (format!("{} services", steps.len()), "have"),
             };
             format!("{name} {verb} {} again", image_at(image))
         };
@@ -180,13 +180,13 @@ impl<'a> ChangeView<'a> {
     }
 
     fn has_rolled_back(&self) -> bool {
-        self.seen.progress.units.iter().any(|unit| unit.state == UnitState::RolledBack)
+        self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack)
     }
 
     /// Returns whether another client replaced everything that the change left in its services.
     fn is_replaced(&self) -> bool {
         let (seen, progress) = (self.seen, &self.seen.progress);
-        let mut left = (0..progress.units.len()).filter(|at| progress.carries(*at));
+        let mut left = (0..progress.steps.len()).filter(|at| progress.carries(*at));
         !seen.edited.is_empty() && left.all(|at| seen.edited.contains(&at))
     }
 
@@ -204,7 +204,7 @@ impl<'a> ChangeView<'a> {
         findings.filter(is_meant).map(|finding| finding.message.as_str()).collect()
     }
 
-    /// Adds the state of the group's other services, and which units to come another client changed.
+    /// Adds the state of the group's other services, and which steps to come another client changed.
     pub(crate) fn attention_before_answer(&self, question: &Question, lines: &mut Vec<Line<'static>>) {
         let asked = match question {
             Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit } => Some(*unit),
@@ -220,11 +220,11 @@ impl<'a> ChangeView<'a> {
         self.edited_to_come(lines);
     }
 
-    /// Adds which units to come another client changed.
+    /// Adds which steps to come another client changed.
     fn edited_to_come(&self, lines: &mut Vec<Line<'static>>) {
         let edited = self.seen.edited.difference(&self.seen.contradicted).filter(|at| self.is_to_come(**at));
         let edited = edited.filter_map(|at| self.unit_of(*at));
-        let edited: Vec<String> = edited.map(|unit| clean(&unit.name)).collect();
+        let edited: Vec<String> = edited.map(|step| clean(&step.name)).collect();
         if !edited.is_empty() {
             let text = format!("Another client changed {} since the plan was made.", join_names(&edited, NAMED));
             self.say(StyleRole::Waiting, &text, lines);
@@ -238,8 +238,8 @@ impl<'a> ChangeView<'a> {
             self.edited_since(*at, lines);
         }
         for at in &self.seen.contradicted {
-            let Some((unit, progress)) = self.unit_of(*at).zip(self.seen.progress.units.get(*at)) else { continue };
-            self.say(StyleRole::Waiting, &format!("{}.", contradiction_note(unit, progress.state)), lines);
+            let Some((step, progress)) = self.unit_of(*at).zip(self.seen.progress.steps.get(*at)) else { continue };
+            self.say(StyleRole::Waiting, &format!("{}.", contradiction_note(step, progress.state)), lines);
         }
     }
 
@@ -256,9 +256,9 @@ impl<'a> ChangeView<'a> {
     /// change itself is done as soon as the node takes tasks.
     fn down_on_active_nodes(&self) -> Vec<String> {
         let one = &self.model.clusters[self.screen.cluster];
-        let units = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, unit)| unit);
-        let activated = units.filter(|unit| unit.node_action() == Some(NodeAction::Activate));
-        let nodes: BTreeSet<&NodeId> = activated.filter_map(|unit| Some(&unit.node()?.node)).collect();
+        let steps = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, step)| step);
+        let activated = steps.filter(|step| step.node_action() == Some(NodeAction::Activate));
+        let nodes: BTreeSet<&NodeId> = activated.filter_map(|step| Some(&step.node()?.node)).collect();
         let is_down = |service: &&Service| {
             let tasks = one.world.tasks(&service.id);
             let starts = |task: &Task| {
@@ -275,11 +275,11 @@ impl<'a> ChangeView<'a> {
         one.world.services.values().filter(is_down).map(|service| clean(&service.name)).collect()
     }
 
-    /// Adds that another client changed the service of an ended unit, and what it runs now.
+    /// Adds that another client changed the service of an ended step, and what it runs now.
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
-        let Some(unit) = self.unit_of(at) else { return };
-        let now = self.present(unit).map(|now| format!(": {now}")).unwrap_or_default();
-        let text = format!("Another client changed {} since{now}.", clean(&unit.name));
+        let Some(step) = self.unit_of(at) else { return };
+        let now = self.present(step).map(|now| format!(": {now}")).unwrap_or_default();
+        let text = format!("Another client changed {} since{now}.", clean(&step.name));
         self.say(StyleRole::Waiting, &text, lines);
     }
 
@@ -308,18 +308,18 @@ impl<'a> ChangeView<'a> {
     /// Returns the ids of the services that the change touches. A drain is done once the tasks that can run elsewhere do,
     /// whatever became of the others.
     fn touched(&self) -> impl Iterator<Item = &'a ServiceId> {
-        let units = self.seen.plan.into_iter().flat_map(Plan::active);
-        units.flat_map(|(_, unit)| {
-            unit.forecast().iter().map(|task| &task.service_id).chain(unit.service().map(|of| of.id))
+        let steps = self.seen.plan.into_iter().flat_map(Plan::active);
+        steps.flat_map(|(_, step)| {
+            step.forecast().iter().map(|task| &task.service_id).chain(step.service().map(|of| of.id))
         })
     }
 
     fn is_to_come(&self, at: usize) -> bool {
-        self.seen.progress.units.get(at).is_some_and(|unit| unit.state == UnitState::Untouched)
+        self.seen.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
     }
 
     fn unit_of(&self, at: usize) -> Option<&'a Step> {
-        self.seen.plan.and_then(|plan| plan.units.get(at))
+        self.seen.plan.and_then(|plan| plan.steps.get(at))
     }
 }
 

@@ -1,12 +1,12 @@
-//! The view of one unit of a change: its images and state, its steps with their durations, and its tasks.
+//! The view of one step of a change: its images and state, its steps with their durations, and its tasks.
 
 use std::time::Duration;
 
-use pinnace_core::change::{Question, TaskLine, UnitProgress, UnitStep};
+use pinnace_core::change::{Question, StepPhase, StepProgress, TaskLine};
 use pinnace_core::image::image_at;
-use pinnace_core::journal::{Direction, UnitState};
+use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::logs::LogOrigin;
-use pinnace_core::plan::{ImageStep, Plan, Step, TaskWords, UnitAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, Step, StepAction, TaskWords, Values};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
@@ -19,23 +19,23 @@ use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
-use crate::widgets::unit_details::{self, UnitView};
+use crate::widgets::unit_details::{self, StepView};
 use crate::wrap::{middle, right, width, wrapped};
 
-/// The word for a unit that no client watches.
+/// The word for a step that no client watches.
 const IN_DOUBT: &str = "unknown";
 
-/// The word for a unit whose change was closed before the update ended.
+/// The word for a step whose change was closed before the update ended.
 const UNFOLLOWED: &str = "not followed to its end";
 
 impl ChangeView<'_> {
-    /// Adds the lines of a unit: its images and state, its steps, its notes, and its tasks while it has the focus.
-    pub(crate) fn unit(&self, at: usize, unit: &UnitProgress, focus: bool, lines: &mut Vec<Line<'static>>) {
-        let planned = self.seen.plan.and_then(|plan| plan.units.get(at));
-        let (sign, role) = symbols::unit(unit.state, ascii(self.model));
+    /// Adds the lines of a step: its images and state, its steps, its notes, and its tasks while it has the focus.
+    pub(crate) fn unit(&self, at: usize, step: &StepProgress, focus: bool, lines: &mut Vec<Line<'static>>) {
+        let planned = self.seen.plan.and_then(|plan| plan.steps.get(at));
+        let (sign, role) = symbols::unit(step.state, ascii(self.model));
         let mut pen = self.pen();
         let does = self.does(at);
-        let is_over = self.seen.has_ended() && matches!(unit.state, UnitState::Updating | UnitState::RollingBack);
+        let is_over = self.seen.has_ended() && matches!(step.state, StepState::Updating | StepState::RollingBack);
         let (sign, role) = if is_over { ("?", StyleRole::Waiting) } else { (sign, role) };
         pen.gap(1).put(if does { role } else { StyleRole::Dim }, if does { sign } else { "·" });
         pen.put(StyleRole::Dim, &format!("{:>3}", at + 1)).gap(2);
@@ -50,46 +50,46 @@ impl ChangeView<'_> {
         }
         if let Some(planned) = planned {
             let room = pen.room().saturating_sub(12);
-            pen.put(StyleRole::Dim, &self.way(planned, unit, room));
+            pen.put(StyleRole::Dim, &self.way(planned, step, room));
         }
-        let word = match unit.state {
+        let word = match step.state {
             // No client watches the change, so it is unknown whether the engine accepted the post.
-            UnitState::Updating | UnitState::RollingBack if self.seen.is_left_open() => IN_DOUBT,
-            UnitState::Updating | UnitState::RollingBack if self.seen.has_ended() => UNFOLLOWED,
-            UnitState::Untouched if self.seen.progress.ended.is_some() => "untouched",
+            StepState::Updating | StepState::RollingBack if self.seen.is_left_open() => IN_DOUBT,
+            StepState::Updating | StepState::RollingBack if self.seen.has_ended() => UNFOLLOWED,
+            StepState::Untouched if self.seen.progress.ended.is_some() => "untouched",
             state => label(state),
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
-        if !unit.phases.is_empty() {
-            lines.push(self.steps(planned, unit));
+        if !step.phases.is_empty() {
+            lines.push(self.steps(planned, step));
         }
         if let Some(now) =
             planned.filter(|_| word == IN_DOUBT || word == UNFOLLOWED).and_then(|planned| self.present(planned))
         {
             self.below(StyleRole::Text, &now, lines);
         }
-        for note in &unit.notes {
+        for note in &step.notes {
             self.below(StyleRole::Waiting, &format!("note: {}", clean(note)), lines);
         }
-        if let Some(Problem { why, hint }) = unit.failure.as_ref().filter(|_| !self.is_asked(at)) {
+        if let Some(Problem { why, hint }) = step.failure.as_ref().filter(|_| !self.is_asked(at)) {
             self.below(StyleRole::Failing, &clean(why), lines);
             self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
         }
-        if focus && unit.ended.is_none() {
-            self.in_work(at, unit, lines);
+        if focus && step.ended.is_none() {
+            self.in_work(at, step, lines);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| focus && failed.unit == at) {
             self.failed_task(failed, lines);
         }
     }
 
-    /// Adds the details beside the list: what a unit changes, and the tasks of its service.
+    /// Adds the details beside the list: what a step changes, and the tasks of its service.
     pub(super) fn details(&self, lines: &mut DetailLines<'_>, plan: &Plan, (at, planned): (usize, &Step)) {
-        unit_details::add_unit(lines, self.model, plan, planned, UnitView::Applied);
-        // The tasks of a unit in work are listed below it. Those of the cluster were read earlier, and could contradict them.
-        let units = &self.seen.progress.units;
-        if !units.get(at).is_some_and(|unit| unit.ended.is_none() && !unit.tasks.is_empty()) {
+        unit_details::add_unit(lines, self.model, plan, planned, StepView::Applied);
+        // The tasks of a step in work are listed below it. Those of the cluster were read earlier, and could contradict them.
+        let steps = &self.seen.progress.steps;
+        if !steps.get(at).is_some_and(|step| step.ended.is_none() && !step.tasks.is_empty()) {
             unit_details::add_present_tasks(lines, self.model, self.screen.cluster, planned);
         }
     }
@@ -122,7 +122,7 @@ impl ChangeView<'_> {
         }
     }
 
-    /// Describes what the engine reports now about the service of a unit; `None` for a node.
+    /// Describes what the engine reports now about the service of a step; `None` for a node.
     pub(super) fn present(&self, planned: &Step) -> Option<String> {
         let world = &self.model.clusters[self.screen.cluster].world;
         let service = world.services.get(planned.service()?.id)?;
@@ -142,12 +142,12 @@ impl ChangeView<'_> {
         })
     }
 
-    /// Formats `from → to` in the unit's current direction; if that is too long, only `→ to`.
-    fn way(&self, planned: &Step, unit: &UnitProgress, room: usize) -> String {
+    /// Formats `from → to` in the step's current direction; if that is too long, only `→ to`.
+    fn way(&self, planned: &Step, step: &StepProgress, room: usize) -> String {
         let arrow = symbols::arrow(ascii(self.model));
 
         let Values { from, to } = planned.values(image_at);
-        let (from, to) = if unit.direction == Direction::Forward { (from, to) } else { (to, from) };
+        let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
         if planned.image().is_some_and(ImageStep::keeps_image) {
             return middle(&format!("redeploy {to}"), room);
         }
@@ -159,27 +159,27 @@ impl ChangeView<'_> {
     }
 
     /// Builds the line of steps: the finished ones with their durations, the current one, and those to come.
-    fn steps(&self, planned: Option<&Step>, unit: &UnitProgress) -> Line<'static> {
+    fn steps(&self, planned: Option<&Step>, step: &StepProgress) -> Line<'static> {
         let mut pen = self.pen();
         pen.gap(7);
-        let failed = matches!(unit.state, UnitState::Failed | UnitState::Superseded);
-        let back = unit.direction == Direction::Back;
+        let failed = matches!(step.state, StepState::Failed | StepState::Superseded);
+        let back = step.direction == Direction::Back;
         if back {
             pen.put(StyleRole::Dim, "rolling back:").gap(2);
         }
-        let steps = unit.steps();
+        let steps = step.steps();
         // The image of a rollback ran here before, and another number of replicas has none: there is no verify step.
         let verifies =
-            !back && planned.is_none_or(|planned| planned.action == UnitAction::Update && planned.image().is_some());
-        let is_shown = |phase: &UnitStep| {
-            // A step that an ended unit did not need is not open.
-            let is_open = unit.ended.is_none() || steps.iter().any(|(known, ..)| known == phase);
-            is_open && (verifies || *phase != UnitStep::Verify)
+            !back && planned.is_none_or(|planned| planned.action == StepAction::Update && planned.image().is_some());
+        let is_shown = |phase: &StepPhase| {
+            // A step that an ended step did not need is not open.
+            let is_open = step.ended.is_none() || steps.iter().any(|(known, ..)| known == phase);
+            is_open && (verifies || *phase != StepPhase::Verify)
         };
-        for phase in UnitStep::ALL.into_iter().filter(is_shown) {
+        for phase in StepPhase::ALL.into_iter().filter(is_shown) {
             match steps.iter().rev().find(|(known, ..)| *known == phase) {
                 None => pen.put(StyleRole::Dim, &format!("{} {}", self.sign("·", "."), phase.label())),
-                Some((_, from, Some(took))) if !(failed && unit.ended.is_some_and(|end| end.since(*from) == *took)) => {
+                Some((_, from, Some(took))) if !(failed && step.ended.is_some_and(|end| end.since(*from) == *took)) => {
                     pen.put(StyleRole::Text, self.sign("✓", "+")).put(StyleRole::Text, &format!(" {} ", phase.label()));
                     pen.put(StyleRole::Dim, &short(*took))
                 }
@@ -198,22 +198,22 @@ impl ChangeView<'_> {
         pen.line()
     }
 
-    /// Adds the live details of the current unit: the engine's update status, what it waits for, and its tasks.
-    fn in_work(&self, at: usize, unit: &UnitProgress, lines: &mut Vec<Line<'static>>) {
+    /// Adds the live details of the current step: the engine's update status, what it waits for, and its tasks.
+    fn in_work(&self, at: usize, unit: &StepProgress, lines: &mut Vec<Line<'static>>) {
         if !unit.update.is_empty() {
             self.below(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), lines);
         }
-        // An open question about the unit already shows this text above.
+        // An open question about the step already shows this text above.
         if !unit.waits.is_empty() && self.seen.progress.asking != Some(Question::Stuck { unit: at }) {
             self.below(StyleRole::Text, &clean(&unit.waits), lines);
         }
         let began = unit.steps().first().map(|(_, from, _)| *from);
-        // What ended before the unit began has nothing to do with it.
+        // What ended before the step began has nothing to do with it.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
         let marks = self
             .seen
             .plan
-            .and_then(|plan| plan.units.get(at))
+            .and_then(|plan| plan.steps.get(at))
             .map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
         for task in unit.tasks.iter().filter(|task| !is_old(task)).take(self.tasks) {
             // A rollback leaves alone what the update had not reached. The two times are of different clocks.
@@ -239,7 +239,7 @@ impl ChangeView<'_> {
         (is_down && !task.is_over()).then(|| lost(task))
     }
 
-    /// Builds the line of a task, marked by whether it is what the unit leads to, in either direction.
+    /// Builds the line of a task, marked by whether it is what the step leads to, in either direction.
     fn task(&self, task: &TaskLine, marks: TaskWords) -> Line<'static> {
         let mut pen = self.pen();
         let slot = task.slot.map(|slot| format!("slot {slot}")).unwrap_or_default();
@@ -272,16 +272,16 @@ impl ChangeView<'_> {
 /// The most that the clocks of a manager and of this machine are expected to differ.
 const CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);
 
-/// Returns this screen's word for a unit state.
-fn label(state: UnitState) -> &'static str {
+/// Returns this screen's word for a step state.
+fn label(state: StepState) -> &'static str {
     match state {
-        UnitState::Untouched => "not started",
-        UnitState::Updating => "updating",
-        UnitState::Done => "done",
-        UnitState::RollingBack => "rolling back",
-        UnitState::RolledBack => "rolled back",
-        UnitState::Failed => "failed",
-        UnitState::Superseded => "superseded",
+        StepState::Untouched => "not started",
+        StepState::Updating => "updating",
+        StepState::Done => "done",
+        StepState::RollingBack => "rolling back",
+        StepState::RolledBack => "rolled back",
+        StepState::Failed => "failed",
+        StepState::Superseded => "superseded",
     }
 }
 

@@ -109,8 +109,8 @@ impl GroupMember<'_> {
 
 impl<'a> GroupMembers<'a> {
     fn read(view: &FleetRowsInput<'a>, key: &GroupKey) -> Self {
-        let passes = |(_, unit): &(&ChangeEntry, &Step)| {
-            view.filter.passes_missing(key, &unit.name, &unit.member, &unit.values(str::to_owned).to)
+        let passes = |(_, step): &(&ChangeEntry, &Step)| {
+            view.filter.passes_missing(key, &step.name, &step.member, &step.values(str::to_owned).to)
         };
         let missing = view.world.missing(key).into_iter().filter(passes).collect();
         let pins = view.world.history(key).pins().ok().flatten().map(pins::read);
@@ -197,8 +197,8 @@ impl<'a> GroupMembers<'a> {
                 left_out += 1;
             }
         }
-        own.extend(self.missing.iter().map(|(entry, unit)| {
-            let mut row = missing(view, key, entry, unit);
+        own.extend(self.missing.iter().map(|(entry, step)| {
+            let mut row = missing(view, key, entry, step);
             row.lines = row.lines.min(layout.lines);
             Arc::new(row)
         }));

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use pinnace_core::journal::{ChangeEntry, UnitState};
+use pinnace_core::journal::{ChangeEntry, StepState};
 use pinnace_core::pins::{PinDoc, PinScope};
-use pinnace_core::plan::{Step, UnitAction, Values};
+use pinnace_core::plan::{Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, NodeState, Service, TaskState, member_of};
 use pinnace_core::time::Time;
@@ -124,13 +124,13 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
     }
 }
 
-/// Returns the image on which a change left a unit.
-fn left_by(entry: &ChangeEntry, unit: &Step) -> String {
-    let units = entry.record.iter().flat_map(|record| &record.plan.units);
-    let at = units.into_iter().position(|one| one.name == unit.name).unwrap_or(0);
-    let moved = matches!(entry.unit_state(at), UnitState::Done | UnitState::Failed | UnitState::Updating);
-    let Values { from, to } = unit.values(clean);
-    if moved || unit.action == UnitAction::None { to } else { from }
+/// Returns the image on which a change left a step.
+fn left_by(entry: &ChangeEntry, step: &Step) -> String {
+    let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
+    let at = steps.into_iter().position(|one| one.name == step.name).unwrap_or(0);
+    let moved = matches!(entry.step_state(at), StepState::Done | StepState::Failed | StepState::Updating);
+    let Values { from, to } = step.values(clean);
+    if moved || step.action == StepAction::None { to } else { from }
 }
 
 fn changed(

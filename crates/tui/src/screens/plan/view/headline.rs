@@ -97,7 +97,7 @@ impl PlanView<'_> {
         pen.line()
     }
 
-    /// Builds the line above the units of one of several groups.
+    /// Builds the line above the steps of one of several groups.
     pub(crate) fn group_line(&self) -> Line<'static> {
         let (group, one) = (&self.screen.shown.plan.group, &self.model.clusters[self.screen.cluster]);
         let mut pen = self.pen();
