@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::effects::EffectRunner;
 use super::messages::notice;
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};
 
 impl EffectRunner {

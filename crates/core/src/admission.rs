@@ -6,7 +6,8 @@
 use crate::change::{OperatorCommand, Progress};
 use crate::finding::Severity;
 use crate::id::ChangeId;
-use crate::plan::{ImageStep, Plan, PlanDraft, StepAction, moved, plural};
+use crate::name_list::plural;
+use crate::plan::{ImageStep, Plan, PlanDraft, StepAction, moved};
 use crate::sanitize::clean;
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
 use crate::world::World;

@@ -47,7 +47,7 @@ impl Fuzzy {
         if self.pattern.indices(haystack, &mut self.matcher, &mut found).is_none() {
             return Vec::new();
         }
-        found.sort();
+        found.sort_unstable();
         found.dedup();
         found.into_iter().filter_map(|at| usize::try_from(at).ok()).collect()
     }

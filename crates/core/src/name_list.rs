@@ -1,4 +1,4 @@
-//! Lists of names in sentences.
+//! Lists of names, and counts, in sentences.
 
 /// Joins the first `most` names with commas, and adds the number of the remaining ones: `a, b and 3 more`.
 pub fn join_names<S: AsRef<str>>(names: &[S], most: usize) -> String {
@@ -7,6 +7,11 @@ pub fn join_names<S: AsRef<str>>(names: &[S], most: usize) -> String {
         0 => listed,
         more => format!("{listed} and {more} more"),
     }
+}
+
+/// Returns the noun in the form for the count: `warning` for 1, otherwise `warnings`.
+pub fn plural(count: usize, noun: &str) -> String {
+    if count == 1 { noun.to_owned() } else { format!("{noun}s") }
 }
 
 #[cfg(test)]

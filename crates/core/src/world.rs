@@ -4,14 +4,10 @@ mod call_health;
 mod connection;
 mod degradation;
 mod former_services;
-mod gaps;
 mod health_table;
-mod node_edits;
 mod observation;
 mod other_edits;
-mod placement;
 mod seen_crashes;
-mod service_tasks;
 mod services;
 mod task_memory;
 
@@ -20,23 +16,26 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use former_services::FormerServices;
 use health_table::HealthTable;
 use seen_crashes::SeenCrashes;
-use service_tasks::ServiceTasks;
+use services::ServiceTasks;
 
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
 use crate::id::{NodeId, ServiceId};
+use crate::image::Platform;
 use crate::journal::{ChangeEntry, add_events};
+use crate::name_list::plural;
 use crate::plan::{EditedObject, Step, Target};
 use crate::problem::Problem;
-use crate::swarm::{GroupKey, Health, HealthState, member_of, nodes_by_id};
+use crate::swarm::{
+    GroupKey, Health, HealthState, NodeLoads, ServiceMode, TaskState, candidates, member_of, nodes_by_id,
+};
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub use connection::{ConnectionState, EngineInfo};
 pub use degradation::{CutOff, Degradation};
+pub(crate) use former_services::NodeEdit;
 pub(crate) use former_services::{FormerService, Removal};
-pub use gaps::ApiList;
-pub(crate) use node_edits::NodeEdit;
 pub use observation::Observation;
 pub use other_edits::OtherEdit;
 pub(crate) use task_memory::TaskMemory;
@@ -386,5 +385,122 @@ impl World {
         self.health.clear_missing();
         let groups: Vec<GroupKey> = self.groups.keys().cloned().collect();
         self.count_missing(&groups);
+    }
+}
+
+// What is missing in a world because it could not be read. It is unknown, which is not the same as absent.
+
+/// A list of the engine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ApiList {
+    Nodes,
+    Services,
+    /// That of the tasks that should run.
+    Tasks,
+}
+
+impl ApiList {
+    /// Returns the noun for one entry.
+    fn noun(self) -> &'static str {
+        match self {
+            Self::Nodes => "node",
+            Self::Services => "service",
+            Self::Tasks => "task",
+        }
+    }
+
+    /// Describes a number of entries that could not be understood: `2 services could not be read`.
+    fn describe(self, count: usize) -> String {
+        format!("{count} {} could not be read", plural(count, self.noun()))
+    }
+}
+
+impl World {
+    /// Returns the reason why the journal is not known, if it could not be read.
+    pub fn journal_fault(&self) -> Option<&Problem> {
+        self.journal_fault.as_ref().filter(|_| !self.slots_read)
+    }
+
+    /// Stores the number of entries of a list that could not be understood; it affects no group.
+    fn note_unreadable(&mut self, list: ApiList, count: usize) -> BTreeSet<GroupKey> {
+        self.unreadable.insert(list, count);
+        BTreeSet::new()
+    }
+
+    /// Describes the entries of the engine's lists that could not be understood, and are therefore missing here.
+    pub fn unreadable(&self) -> impl Iterator<Item = String> {
+        self.unreadable.iter().filter(|(_, count)| **count > 0).map(|(list, count)| list.describe(*count))
+    }
+}
+
+// The nodes of services: where they run, and where they may.
+
+impl World {
+    /// Returns the candidate nodes of a service: all nodes that satisfy its constraints, ready or not.
+    pub fn candidates(&self, service: &Service) -> Vec<&Node> {
+        candidates(service, self.nodes.values())
+    }
+
+    /// Returns what the known tasks take of each node.
+    pub fn loads(&self) -> NodeLoads<'_> {
+        NodeLoads::new(self.services.values().map(|service| (service, self.tasks(&service.id))))
+    }
+
+    /// Replaces the tasks of the node that was read last; they change the state of no group.
+    fn take_node_tasks(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) -> BTreeSet<GroupKey> {
+        self.correct_times(&mut tasks);
+        self.on_node = Some((node, tasks, now));
+        BTreeSet::new()
+    }
+
+    /// Returns whether the running tasks of all services have been read.
+    pub fn knows_running(&self) -> bool {
+        self.services.keys().all(|id| self.tasks.contains_key(id))
+    }
+
+    /// Returns all tasks that the swarm keeps of a node, if they were read at this time or later.
+    pub fn tasks_on_node(&self, node: &NodeId, from: Time) -> Option<&[Task]> {
+        let (_, tasks, _) = self.on_node.as_ref().filter(|(id, _, at)| id == node && *at >= from)?;
+        Some(tasks)
+    }
+
+    /// Returns the host names that a service runs on, sorted. If it runs nowhere and has placement constraints,
+    /// these are the hosts that satisfy them.
+    pub fn hosts(&self, service: &Service) -> Vec<String> {
+        let mut hosts: Vec<String> = self
+            .tasks(&service.id)
+            .iter()
+            .filter(|task| task.desired == TaskState::Running)
+            .filter_map(|task| self.nodes.get(task.node.as_ref()?))
+            .map(|node| node.hostname.clone())
+            .collect();
+        if hosts.is_empty() && !service.constraints.is_empty() {
+            hosts = self.candidates(service).into_iter().map(|node| node.hostname.clone()).collect();
+        }
+        hosts.sort();
+        hosts.dedup();
+        hosts
+    }
+
+    /// Returns the host names of the nodes that a service had tasks on, as far as they are known, and that take none now.
+    pub fn hosts_left(&self, service: &Service) -> BTreeSet<&str> {
+        let nodes = self.tasks(&service.id).iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
+        nodes.filter(|node| !node.takes_tasks()).map(|node| node.hostname.as_str()).collect()
+    }
+
+    /// Returns the host names of a service as [`World::hosts`] does, but none while some of its tasks have no node: the
+    /// known part would read as the whole.
+    pub(crate) fn all_hosts(&self, service: &Service) -> Vec<String> {
+        let placed = |task: &&Task| task.desired == TaskState::Running && task.node.is_some();
+        let placed = self.tasks(&service.id).iter().filter(placed).count() as u64;
+        match service.mode {
+            ServiceMode::Replicated(wanted) if (1..wanted).contains(&placed) => Vec::new(),
+            _ => self.hosts(service),
+        }
+    }
+
+    /// Returns the platforms of a service's candidate nodes.
+    pub fn platforms(&self, service: &Service) -> BTreeSet<Platform> {
+        self.candidates(service).into_iter().map(|node| node.platform.clone()).collect()
     }
 }

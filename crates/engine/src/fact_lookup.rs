@@ -171,9 +171,9 @@ impl Cluster {
         let (seen, learned) = (|seen| Answer::Observed(vec![seen]), Answer::Learned);
         let Some(want) = wants.first() else { return Ok(Answer::Observed(Vec::new())) };
         Ok(match want {
-            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&Vec::from_iter(changes)).await?),
+            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&changes.collect::<Vec<_>>()).await?),
             FactQuery::Tasks(_) => {
-                let all = histories_of(&self.docker, &Vec::from_iter(services)).await?.into_iter();
+                let all = histories_of(&self.docker, &services.collect::<Vec<_>>()).await?.into_iter();
                 Answer::Observed(all.map(|(service, tasks)| Observation::Tasks { service, tasks }).collect())
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),

@@ -6,11 +6,12 @@ use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::id::NodeId;
+use pinnace_core::name_list::plural;
 use pinnace_core::node_report::{describe_moves, node_report};
 use pinnace_core::placement_diagnosis::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
-use pinnace_core::plan::{Scope, plural};
+use pinnace_core::plan::Scope;
 use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;

@@ -7,7 +7,7 @@ use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use crate::console::replay;
 use crate::console::screen_recording::ScreenRecording;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_engine::private_files::read_file;
 
 /// The size of the largest recording that is read.

@@ -153,7 +153,7 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     let present: BTreeSet<&NodeId> = tasks.filter_map(|task| task.node.as_ref()).collect();
     let names = |is_meant: &dyn Fn(&&Node) -> bool| {
         let mut names: Vec<&str> = world.nodes.values().filter(is_meant).map(|node| node.hostname.as_str()).collect();
-        names.sort();
+        names.sort_unstable();
         join_names(&names, NAMED)
     };
     let accepting = world.candidates(service);

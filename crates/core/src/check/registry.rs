@@ -151,7 +151,7 @@ fn newer_arm(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWit
 
 #[cfg(test)]
 mod tests {
-    //! Table tests of the checks of existence and platforms.
+    // Table tests of the checks of existence and platforms.
 
     use super::*;
     use crate::check::image_check_input::ImageCheckReason;

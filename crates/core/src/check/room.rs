@@ -84,7 +84,7 @@ pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
         by_reason.entry(refusal.to_string()).or_default().push(&node.hostname);
     }
     let part = |(reason, mut names): (String, Vec<&str>)| {
-        names.sort();
+        names.sort_unstable();
         let more = names.len().saturating_sub(MOST);
         names.truncate(MOST);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };

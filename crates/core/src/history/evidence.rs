@@ -4,13 +4,15 @@
 //! exit code 0 look the same in the API (observed on Docker Engine 28.5.2). So an image *ran* only if a journal or a
 //! console says so, or if a task lived longer than it could have without running.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::finding::Code;
-use crate::image::same;
+use crate::image::{is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
+use crate::registry::FactQuery;
+use crate::sanitize::clean;
 use crate::swarm::{
     GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState,
 };
@@ -385,6 +387,64 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     newest(true).or_else(of_journal).or_else(spec).or_else(previous).or_else(|| newest(false))
 }
 
+// The provenance of what is known of an image: whether the engine or this machine knows that a service had it, or only the
+// journal says so. Whoever may create configs in the swarm can write that.
+
+/// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
+/// another instance of the same database, this console, or the local log of this machine.
+///
+/// # Errors
+/// The queries that must be answered first.
+pub(crate) fn is_known_beside_journal(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    text: &str,
+) -> Result<bool, BTreeSet<FactQuery>> {
+    let is = |image: &str| is_named(text, image);
+    let previous = service.previous.as_ref().is_some_and(|previous| is(&previous.image));
+    let sibling = group.kind == GroupKind::Database && world.members(group).any(|other| is(other.image()));
+    let history = world.history(group);
+    if is(service.image())
+        || previous
+        || sibling
+        || world.tasks(&service.id).iter().any(|task| is(&task.image))
+        || world.memory().longest_run(&service.id, text).is_some()
+        || history.known_here().any(|(id, image)| *id == service.id && is(image))
+    {
+        return Ok(true);
+    }
+    let mut wants = BTreeSet::new();
+    if !world.knows_history(&service.id) {
+        wants.insert(FactQuery::Tasks(service.id.clone()));
+    }
+    if !history.knows_sightings() {
+        wants.insert(FactQuery::ExternalDeploys(group.clone()));
+    }
+    if wants.is_empty() { Ok(false) } else { Err(wants) }
+}
+
+/// Describes the journal's newest entry that names an image for a service, and who wrote it, as it says itself; `None` if
+/// no entry that was read names it.
+pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<String> {
+    let history = world.history(group);
+    let named = history.newest_first().find(|entry| {
+        let plan = entry.record.iter().map(|record| &record.plan);
+        plan.into_iter().any(|plan| {
+            let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
+            steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
+                || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
+        })
+    });
+    let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
+    let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
+    match (named, seen()) {
+        (Some(entry), _) => Some(format!("change {} by {}", clean(&entry.slot.change), by(&entry.slot.labels.by))),
+        (None, Some(seen)) => Some(format!("recorded by {}", by(&seen.by))),
+        (None, None) => None,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -718,5 +778,13 @@ mod tests {
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
         let past = evidence(&world, &GroupKey::of(&service), &service, "r/web:x");
         assert_eq!(past.verdict, RunVerdict::FailedHere);
+    }
+
+    #[test]
+    fn what_no_entry_names_has_no_author() {
+        let service = Service { previous: Some(sample::places("r.io/old:1")), ..sample::service("web", "r.io/new:2") };
+        let (world, group) = (World::default(), GroupKey::of(&service));
+        assert_eq!(is_known_beside_journal(&world, &group, &service, "r.io/old:1"), Ok(true));
+        assert_eq!(claimed_by(&world, &group, &service, "r.io/old:1"), None);
     }
 }

@@ -11,7 +11,8 @@ use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
-use crate::plan::{PlanKind, Scope, Step, StepAction, Values, plural};
+use crate::name_list::plural;
+use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind};
 use crate::time::Time;

@@ -200,7 +200,7 @@ impl InspectionInput<'_> {
         if others > 0 {
             let mut kinds: Vec<&str> =
                 about.entries.iter().filter(|it| !it.kind.is_empty()).map(|it| it.kind.as_str()).collect();
-            kinds.sort();
+            kinds.sort_unstable();
             kinds.dedup();
             lines.push(toned(LineTone::Quiet, "", format!("other entries: {others} ({})", kinds.join(", "))));
         }

@@ -317,7 +317,7 @@ impl DatabaseSpecReader<'_> {
 
 #[cfg(test)]
 mod tests {
-    //! Table tests of the import: a body of pgEdge's API, and the resulting pin document.
+    // Table tests of the import: a body of pgEdge's API, and the resulting pin document.
 
     use super::*;
     use crate::pins::{PinDoc, read};

@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use crate::id::{NodeId, ServiceId};
-use crate::plan::plural;
+use crate::name_list::plural;
 use crate::sanitize::quoted;
 use crate::swarm::{
     HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState,
@@ -372,7 +372,7 @@ fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
 
 #[cfg(test)]
 mod tests {
-    //! Table tests of the diagnosis: every condition, every pair of them, and what helps.
+    // Table tests of the diagnosis: every condition, every pair of them, and what helps.
 
     use std::collections::BTreeMap;
 

@@ -5,12 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use super::planner::Planner;
 use super::{ChangeRecord, Step};
-use crate::finding::{Code, Finding, Severity};
 use crate::id::ServiceId;
 use crate::journal::ChangeSlot;
-use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState};
 
@@ -32,7 +29,7 @@ impl Interference {
         record: Option<&ChangeRecord>,
     ) -> Option<Self> {
         let is_shared = match record {
-            Some(record) => !services(steps).is_disjoint(&services(&record.plan.steps)),
+            Some(record) => !touched_services(steps).is_disjoint(&touched_services(&record.plan.steps)),
             None if group.kind == GroupKind::Nodes => {
                 steps.iter().flat_map(Step::forecast).any(|task| task.group.hash() == slot.group_hash)
             }
@@ -91,38 +88,14 @@ pub fn may_touch(group: &GroupKey, slot: &ChangeSlot) -> bool {
 }
 
 /// Returns the ids of the services whose tasks some steps replace, stop or start.
-fn services(steps: &[Step]) -> BTreeSet<&ServiceId> {
+pub(super) fn touched_services(steps: &[Step]) -> BTreeSet<&ServiceId> {
     steps.iter().filter(|step| step.action.is_active()).flat_map(Step::touched).collect()
-}
-
-impl Planner<'_> {
-    /// Warns of unfinished changes of other groups that touch the same tasks.
-    pub(super) fn concurrent_changes(&mut self) {
-        if services(&self.steps).is_empty() {
-            return;
-        }
-        for history in self.world.histories() {
-            let Some(entry) = history.unfinished().filter(|entry| may_touch(self.group, &entry.slot)) else { continue };
-            if entry.record.is_none() && !history.is_gone(entry) {
-                self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                continue;
-            }
-            let found = Interference::of_change((self.group, &self.steps), &entry.slot, entry.record.as_ref());
-            self.findings.extend(found.map(|found| {
-                let hint = format!(
-                    "wait for its end, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
-                    entry.slot.change
-                );
-                let subject = self.group.to_string();
-                Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.describe()).hint(hint)
-            }));
-        }
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::finding::Code;
     use crate::journal::{ChangeState, SlotContent, StepState, slot_name};
     use crate::plan::{Goal, NodeAction, Plan, PlanDraft, PlanOptions, ReplicaTarget};
     use crate::sample;

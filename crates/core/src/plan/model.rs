@@ -1,7 +1,7 @@
 //! The types of a plan, and of the change record that contains it: stored in the journal, saved in files
 //! and printed as JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 use super::steps::image::ImageStep;
 use super::steps::{Inverse, Step, StepAction, Target, UnknownKeys};
 use super::stored::Unit;
-use crate::finding::{Code, Finding, Severity};
+use crate::finding::{Code, Finding, Guess, Severity};
 use crate::id::{ChangeId, ServiceId};
 use crate::journal::{FIRST_VERSION, sorted_hash};
 use crate::swarm::{GroupKey, hex};
@@ -212,6 +212,27 @@ impl Plan {
             finding.severity == Severity::Warning && !finding.is(Code::NotVerified) && finding.guess.is_none()
         };
         self.findings.iter().filter(counts).count()
+    }
+
+    /// Returns the codes of the guesses in this state.
+    pub fn guesses(&self, state: Guess) -> BTreeSet<&str> {
+        let found = self.findings.iter().filter(|finding| finding.guess == Some(state));
+        found.map(|finding| finding.code.as_str()).collect()
+    }
+
+    /// Returns whether the operator allowed an error about a service.
+    pub fn allows(&self, code: Code, service: &str) -> bool {
+        self.finds(code, service) && self.guesses(Guess::Allowed).contains(code.name())
+    }
+
+    /// Returns the reason of the change: what the operator allowed, then the operator's own words.
+    pub fn reason(&self, own: &str) -> String {
+        let allowed: Vec<&str> = self.guesses(Guess::Allowed).into_iter().collect();
+        match (allowed.join(", "), own) {
+            (allowed, own) if allowed.is_empty() => own.to_owned(),
+            (allowed, "") => format!("allowed {allowed}"),
+            (allowed, own) => format!("allowed {allowed}; {own}"),
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! A plan in one line: for the journal, the history and the screens.
 
 use super::steps::node::task_forecast::at_most;
-use super::{Plan, PlanKind, Step, StepAction, Values, plural};
+use super::{Plan, PlanKind, Step, StepAction, Values};
 use crate::image::{ImageRef, image_at};
+use crate::name_list::plural;
 use crate::sanitize::clean;
 
 impl Plan {

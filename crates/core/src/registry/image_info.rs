@@ -1,10 +1,13 @@
 //! Descriptions of images, from their manifests and configurations (OCI image-spec).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::LookupError;
 use crate::image::{Digest, Platform};
+use crate::sanitize::clean;
 use crate::time::Time;
 
 /// The description of an image. It belongs to a digest and never changes.
@@ -134,5 +137,132 @@ impl ImageInfo {
     /// `org.opencontainers.image.created`.
     pub fn created(&self) -> Option<Time> {
         self.config.created.or_else(|| Time::parse(self.note("org.opencontainers.image.created")?))
+    }
+}
+
+/// One entry in the file tree of an image.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FileEntry {
+    /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
+    pub path: String,
+    /// The kind of entry at this path.
+    pub kind: FileKind,
+    /// The size of a file in bytes; 0 for a second hard link to the same file, and for every other kind.
+    pub size: u64,
+}
+
+/// The kind of an entry in a file tree.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FileKind {
+    /// A file, or a hard link to one.
+    File,
+    /// A folder.
+    Dir,
+    /// A symbolic link.
+    Link,
+    /// A device or a pipe.
+    Special,
+}
+
+/// The progress of reading an image's layers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LayerReadProgress {
+    /// The layer being read, counted from 1.
+    pub layer: usize,
+    /// The number of layers.
+    pub layers: usize,
+    /// Bytes read so far, of all layers, compressed as the registry serves them.
+    pub bytes: u64,
+    /// The total number of bytes to read.
+    pub of: u64,
+}
+
+/// The files of an image, or the progress of reading them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ImageFilesState {
+    Reading(LayerReadProgress),
+    /// All entries of the file tree, sorted by path.
+    Known(Arc<Vec<FileEntry>>),
+    /// A failed read, with its reason.
+    Failed(LookupError),
+}
+
+impl ImageFilesState {
+    /// Returns the files, if they were read.
+    pub fn known(&self) -> Option<&[FileEntry]> {
+        match self {
+            Self::Known(files) => Some(files),
+            Self::Reading(_) | Self::Failed(_) => None,
+        }
+    }
+}
+
+/// The packages of each platform of an image; none if it has no index, which is where builders attach them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PackageList(pub Vec<PlatformPackages>);
+
+/// The packages of one image of an index. Those of another platform can have other versions, or be other packages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlatformPackages {
+    /// The platform, such as `linux/arm64`.
+    pub platform: String,
+    /// The packages, sorted; `None` if the builder attached no list.
+    pub packages: Option<Vec<Package>>,
+}
+
+/// A package in an image.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Package {
+    /// The name, as the package manager writes it.
+    pub name: String,
+    /// The version; empty if the list does not have it.
+    pub version: String,
+}
+
+/// An in-toto statement with an SPDX document (in-toto attestation framework; SPDX 2.3, "Package information").
+#[derive(Deserialize)]
+struct SpdxStatement {
+    predicate: SpdxDocument,
+}
+
+#[derive(Deserialize)]
+struct SpdxDocument {
+    packages: Vec<SpdxPackage>,
+}
+
+#[derive(Deserialize)]
+struct SpdxPackage {
+    name: String,
+    #[serde(rename = "versionInfo", default)]
+    version: String,
+}
+
+impl Package {
+    /// Reads the packages from an in-toto statement with an SPDX document.
+    pub fn read_all(statement: &[u8]) -> Result<Vec<Self>, serde_json::Error> {
+        let read: SpdxStatement = serde_json::from_slice(statement)?;
+        let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };
+        let mut packages: Vec<Self> = read.predicate.packages.into_iter().map(package).collect();
+        packages.sort();
+        packages.dedup();
+        Ok(packages)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_packages_of_a_statement_by_buildkit() {
+        let text = r#"{"_type":"https://in-toto.io/Statement/v0.1","predicateType":"https://spdx.dev/Document",
+            "subject":[],"predicate":{"spdxVersion":"SPDX-2.3","packages":[
+                {"name":"openssl","SPDXID":"a","versionInfo":"3.0.17-1~deb12u2","licenseDeclared":"x"},
+                {"name":"openssl","SPDXID":"b","versionInfo":"3.0.17-1~deb12u2"},{"name":"adduser","SPDXID":"c"}]}}"#;
+        let package = |name: &str, version: &str| Package { name: name.to_owned(), version: version.to_owned() };
+        let all = vec![package("adduser", ""), package("openssl", "3.0.17-1~deb12u2")];
+        assert_eq!(Package::read_all(text.as_bytes()).unwrap(), all);
+        assert!(Package::read_all(br#"{"predicate":{"buildType":"x"}}"#).is_err(), "another kind of statement");
     }
 }

@@ -3,10 +3,8 @@
 mod base_image;
 mod fact_query;
 mod facts;
-mod files;
 mod image_info;
 mod lookup_error;
-mod package_list;
 pub mod tags;
 mod version_manifest;
 
@@ -14,10 +12,10 @@ pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, na
 pub use base_image::{BaseStatus, base_verdict};
 pub use fact_query::FactQuery;
 pub use facts::{FactUpdate, Facts};
-pub use files::{FileEntry, FileKind, ImageFilesState, LayerReadProgress};
 pub use image_info::{BuildStep, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
+pub use image_info::{FileEntry, FileKind, ImageFilesState, LayerReadProgress};
+pub use image_info::{Package, PackageList, PlatformPackages};
 pub use lookup_error::LookupError;
-pub use package_list::{Package, PackageList, PlatformPackages};
 pub use version_manifest::{
     POSTGRES, REPOSITORY_HOST, Stability, VersionEntry, VersionManifest, VersionManifestError, VersionManifestOrigin,
 };

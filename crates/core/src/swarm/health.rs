@@ -9,7 +9,6 @@
 mod crashes;
 mod exits;
 mod state;
-mod trouble_start;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,8 +24,8 @@ use crate::time::{Time, span};
 
 pub(crate) use crashes::has_crashed;
 pub use crashes::{CrashCount, CrashSeries};
+pub(crate) use crashes::{TroubleStart, trouble_start};
 pub use state::HealthState;
-pub(crate) use trouble_start::{TroubleStart, trouble_start};
 
 /// The newest task error that explains the present state of a service: of a task with the service's current image and
 /// template, and with no later task in its slot that came up.

@@ -12,7 +12,6 @@ mod call_monitor;
 mod client;
 mod clock_offset;
 mod configs;
-mod contexts;
 mod endpoint;
 mod error;
 mod events;
@@ -33,7 +32,7 @@ mod tls;
 
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
-pub use contexts::ContextList;
+pub use endpoint::ContextList;
 pub use endpoint::{Endpoint, EndpointInputs, EngineAddress, SshEngine};
 pub use error::DockerError;
 pub(crate) use events::{Event, EventStream};

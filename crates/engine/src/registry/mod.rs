@@ -17,7 +17,6 @@ mod image_info;
 mod image_requests;
 mod layers;
 mod manifest_parser;
-mod packages;
 mod rate_limit_headers;
 mod redirects;
 mod rootfs;

@@ -109,8 +109,8 @@ fn extra_roots(folder: &Path) -> Vec<CertificateDer<'static>> {
 
 #[cfg(test)]
 mod tests {
-    //! Tests of TLS over loopback, with a certificate authority made for these tests (valid for a hundred years, trusted
-    //! nowhere).
+    // Tests of TLS over loopback, with a certificate authority made for these tests (valid for a hundred years, trusted
+    // nowhere).
 
     use rustls::pki_types::pem::PemObject as _;
     use rustls::pki_types::{CertificateDer, PrivateKeyDer};

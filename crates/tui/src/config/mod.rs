@@ -7,13 +7,12 @@
 pub mod builtin;
 mod inheritance;
 mod key;
-mod key_table;
 mod keymap;
 mod theme;
 
 pub use crate::action::{Action, KeyContext};
 pub use key::{Key, KeyParseError, KeySequence};
-pub use key_table::KeyTableRow;
+pub use keymap::KeyTableRow;
 pub use keymap::{Binding, KeyMatch, Keymap};
 pub use pinnace_core::settings::{ConfigWarning, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};

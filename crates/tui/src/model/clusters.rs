@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::recording::Recorder;
 use pinnace_core::registry::{Fact, FactQuery, Facts};
 use pinnace_core::settings::{Settings, WriteProtection};

@@ -14,7 +14,6 @@ pub(crate) mod tasks;
 pub(crate) mod timeline;
 pub mod tour;
 pub mod unavailable;
-pub(crate) mod unfinished_changes;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -1,14 +1,14 @@
 //! The state of a whole cluster in numbers.
 
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::swarm::{GroupKey, HealthState, NodeState};
 use pinnace_core::world::ConnectionState;
 
 use crate::config::StyleRole;
 use crate::model::Model;
+use crate::model::changes::runs_elsewhere;
 use crate::model::clusters::ClusterId;
-use crate::model::unfinished_changes::runs_elsewhere;
 use crate::wrap::{end, width};
 
 /// The state of the whole cluster in numbers, the most important first.

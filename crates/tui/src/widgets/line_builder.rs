@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::is_printable_ascii;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;

@@ -1,16 +1,15 @@
 //! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
 
-use pinnace_core::name_list::join_names;
+use pinnace_core::name_list::{join_names, plural};
 use pinnace_core::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
-use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Role};
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
+use crate::model::changes::describe;
 use crate::model::nodes::WatchedNode;
-use crate::model::unfinished_changes::describe;
 use crate::widgets::detail_lines::SummaryLine;
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;

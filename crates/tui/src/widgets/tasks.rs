@@ -1,7 +1,7 @@
 //! Tasks in tables, in panes of details, and in full.
 
 use pinnace_core::image::{ImageRef, digest_of, same, short};
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Service, Task, TaskState};
 use pinnace_core::world::World;

@@ -5,14 +5,12 @@
 //! family. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
 //! move if it has one.
 
-mod order;
-
-use std::cmp::Reverse;
+use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use crate::fuzzy::Fuzzy;
 use crate::image::{Digest, ImageRef};
-use crate::image_tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, leading};
+use crate::image_tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
 use crate::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
 use crate::time::Time;
 
@@ -98,8 +96,8 @@ impl TagCandidate {
 /// Returns the candidates in the order in which an operator would choose; empty for a malformed repository.
 pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     let Ok(repository) = ImageRef::parse(source.repository) else { return Vec::new() };
-    let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(order::RunningTagFamily::of);
-    let mut rows: Vec<(order::TagRank<'_>, TagCandidate)> = Vec::new();
+    let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(RunningTagFamily::of);
+    let mut rows: Vec<(TagRank<'_>, TagCandidate)> = Vec::new();
     let mut proposed: BTreeMap<String, usize> = BTreeMap::new();
     for (at, proposal) in source.proposals.iter().enumerate() {
         let Ok(image) = ImageRef::parse(&proposal.image) else { continue };
@@ -111,7 +109,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
             image.without_digest().to_owned()
         };
         let row = source.candidate(text, tag, Some(proposal.clone()), &repository);
-        let place = if row.is_upstream() { order::TagRank::Upstream(at) } else { order::TagRank::Proposed(at) };
+        let place = if row.is_upstream() { TagRank::Upstream(at) } else { TagRank::Proposed(at) };
         rows.push((place, row));
     }
     let names = source.names.unwrap_or_default().iter().filter(|name| !is_attachment(name));
@@ -122,7 +120,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
         if ImageRef::parse(&text).is_err() {
             continue;
         }
-        let place = order::TagRank::of(name, family.as_ref(), has_dates);
+        let place = TagRank::of(name, family.as_ref(), has_dates);
         rows.push((place, source.candidate(text, name, None, &repository)));
     }
     rows.sort_by(|(a, _), (b, _)| a.cmp(b));
@@ -314,6 +312,109 @@ fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInpu
     (asked, newer.into_iter().map(|(_, entry)| entry).collect())
 }
 
+/// The family and major version of the running tag, which decide the order.
+struct RunningTagFamily {
+    family: String,
+    major: Option<u64>,
+}
+
+impl RunningTagFamily {
+    pub fn of(tag: &str) -> Self {
+        Self { family: family(tag), major: major(tag) }
+    }
+}
+
+fn major(tag: &str) -> Option<u64> {
+    leading(tag).map(|version| version.major())
+}
+
+/// The sort key of a tag.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum TagRank<'a> {
+    /// A proposal of the version manifest, by its position there.
+    Proposed(usize),
+    /// A tag of the family that runs, newest first.
+    Related(Reverse<NaturalOrder<'a>>),
+    /// A tag with a version: the major that runs first, then by major (descending), family and tag (descending).
+    Versioned(Reverse<bool>, Reverse<u64>, String, Reverse<NaturalOrder<'a>>),
+    /// A date, newest first. Where a repository has both, its dates are usually older than its versions.
+    Dated(Reverse<NaturalOrder<'a>>),
+    /// A build number, newest first.
+    Numbered(Reverse<NaturalOrder<'a>>),
+    /// A tag without a version, by family and tag (descending).
+    Other(String, Reverse<NaturalOrder<'a>>),
+    /// A proposal of the version manifest that the listed repository does not have, by its position there.
+    Upstream(usize),
+}
+
+impl<'a> TagRank<'a> {
+    /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
+    pub fn of(tag: &'a str, running: Option<&RunningTagFamily>, has_dates: bool) -> Self {
+        let (family, natural) = (family(tag), Reverse(NaturalOrder(tag)));
+        match TagScheme::of(tag) {
+            Some(TagScheme::Date | TagScheme::ShortDate) => return Self::Dated(natural),
+            Some(TagScheme::VersionOrDate) if has_dates => return Self::Dated(natural),
+            Some(TagScheme::Build) => return Self::Numbered(natural),
+            Some(TagScheme::Version | TagScheme::VersionOrDate) | None => {}
+        }
+        if running.is_some_and(|running| running.family == family) {
+            return Self::Related(natural);
+        }
+        match major(tag) {
+            Some(major) => {
+                let same = running.is_some_and(|running| running.major == Some(major));
+                Self::Versioned(Reverse(same), Reverse(major), family, natural)
+            }
+            None => Self::Other(family, natural),
+        }
+    }
+}
+
+/// A text in natural order: numbers compare as numbers, so `17.10` comes after `17.9`, and `v2` compares as `2`.
+#[derive(Clone, Copy, Debug)]
+struct NaturalOrder<'a>(pub &'a str);
+
+impl NaturalOrder<'_> {
+    /// Splits the text into parts: numbers as length and digits, so that none overflows; everything else by
+    /// character.
+    fn parts(&self) -> impl Iterator<Item = (u8, usize, &str)> {
+        let mut rest = self.0.strip_prefix('v').unwrap_or(self.0);
+        std::iter::from_fn(move || {
+            let first = rest.chars().next()?;
+            if first.is_ascii_digit() {
+                let end = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
+                let (digits, after) = rest.split_at(end);
+                rest = after;
+                let digits = digits.trim_start_matches('0');
+                return Some((1, digits.len(), digits));
+            }
+            let (character, after) = rest.split_at(first.len_utf8());
+            rest = after;
+            Some((0, 0, character))
+        })
+    }
+}
+
+impl Ord for NaturalOrder<'_> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.parts().cmp(other.parts()).then_with(|| self.0.cmp(other.0))
+    }
+}
+
+impl PartialOrd for NaturalOrder<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for NaturalOrder<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for NaturalOrder<'_> {}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -403,21 +504,11 @@ mod tests {
         };
         let found = candidates(&source);
         assert_eq!(
-            tags(&found),
-            [
-                "17.9-spock5.0.6-standard-2",
-                "17.10-spock5.0.10-standard-1",
-                "17.9-spock5.0.6-standard-10",
-                "17.9-spock5.0.6-standard-1",
-                "17.8-spock5.0.5-standard-1",
-                "17-spock5-standard",
-                "17.10-spock5.0.10-debug-1",
-                "18.4-spock5.0.10-standard-1",
-                "18.3-spock5.0.6-standard-2",
-                "16.10-spock5.0.4-standard-1",
-                "latest",
-                "main",
-            ]
+            tags(&found).join(" "),
+            "17.9-spock5.0.6-standard-2 17.10-spock5.0.10-standard-1 17.9-spock5.0.6-standard-10 \
+             17.9-spock5.0.6-standard-1 17.8-spock5.0.5-standard-1 17-spock5-standard \
+             17.10-spock5.0.10-debug-1 18.4-spock5.0.10-standard-1 18.3-spock5.0.6-standard-2 \
+             16.10-spock5.0.4-standard-1 latest main"
         );
         let of = |tag: &str| found.iter().find(|candidate| candidate.tag == tag).unwrap();
         let first = of("17.9-spock5.0.6-standard-2");
@@ -664,5 +755,19 @@ mod tests {
             facts: &facts,
         };
         assert_eq!(tags(&candidates(&input)), ["1.0"]);
+    }
+
+    #[test]
+    fn numbers_count_as_numbers() {
+        for sorted in [
+            &["main", "16", "16-20260206", "16-20261101", "17.9", "17.9.1", "v17.010", "17.10.1"][..],
+            &["17.9-spock5.0.6-standard-2", "17.9-spock5.0.6-standard-10", "17.9-spock5.0.10-standard-1"],
+            &["18446744073709551615", "18446744073709551616000", "18446744073709551616001"],
+        ] {
+            for pair in sorted.windows(2) {
+                assert!(NaturalOrder(pair[0]) < NaturalOrder(pair[1]), "{pair:?}");
+            }
+        }
+        assert_ne!(NaturalOrder("01"), NaturalOrder("1"), "other tags are other tags");
     }
 }

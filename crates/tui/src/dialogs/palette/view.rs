@@ -1,7 +1,7 @@
 //! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
 
 use pinnace_core::image::short;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
 use ratatui::Frame;

@@ -9,7 +9,7 @@
 
 use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
 use pinnace_core::image::ImageRef;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::Frame;

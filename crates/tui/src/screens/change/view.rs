@@ -16,7 +16,8 @@ use std::time::Duration;
 use pinnace_core::change::{OperatorCommand, Question, stuck};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::StepState;
-use pinnace_core::plan::{NodeAction, Step, StepAction, plural};
+use pinnace_core::name_list::plural;
+use pinnace_core::plan::{NodeAction, Step, StepAction};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
@@ -29,7 +30,7 @@ use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::model::advance::{ChangeAdvance, WHOLE};
 use crate::model::changes::{ChangeStage, StopRequest, find};
-use crate::model::{Model, unfinished_changes};
+use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
 use crate::widgets::unit_details::{self, parts};
@@ -162,7 +163,7 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Updating, &format!("{text}{}", self.waited()), &mut lines);
             }
             Some(ChangeStage::TakingOver { .. }) => {
-                let text = format!("{} …{}", unfinished_changes::takeover(self.seen.entry), self.waited());
+                let text = format!("{} …{}", changes::takeover(self.seen.entry), self.waited());
                 self.say(StyleRole::Updating, &text, &mut lines);
             }
             _ => {}
@@ -204,7 +205,7 @@ impl<'a> ChangeView<'a> {
     fn left_open(&self, lines: &mut Vec<Line<'static>>) {
         if let Some(entry) = self.seen.entry {
             let begun = entry.slot.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
-            let (who, more) = unfinished_changes::holder(entry, &begun.unwrap_or_default());
+            let (who, more) = changes::holder(entry, &begun.unwrap_or_default());
             self.say(StyleRole::Waiting, &who, lines);
             if let Some(more) = &more {
                 self.say(StyleRole::Text, more, lines);

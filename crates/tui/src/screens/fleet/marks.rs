@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::swarm::{GroupKey, Node, Service};
 
 use crate::action::Action;

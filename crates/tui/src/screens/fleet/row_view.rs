@@ -1,7 +1,7 @@
 //! The view of one fleet row, and the columns of the fleet's table.
 
 use pinnace_core::image::{ImageRef, digest_of, short};
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKind, HealthState, NodeState};
 use pinnace_core::time::{Time, age};

@@ -3,7 +3,8 @@
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::image::{apart, short};
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::plan::{Step, Values, plural};
+use pinnace_core::name_list::plural;
+use pinnace_core::plan::{Step, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
 use ratatui::Frame;

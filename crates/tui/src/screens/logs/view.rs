@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use pinnace_core::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::world::ConnectionState;

@@ -12,9 +12,10 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::id::ServiceId;
+use pinnace_core::name_list::plural;
 use pinnace_core::pins;
 use pinnace_core::pins::{MANIFEST, PinScope};
-use pinnace_core::plan::{Goal, Scope, plural};
+use pinnace_core::plan::{Goal, Scope};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::size::size;

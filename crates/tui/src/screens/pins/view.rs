@@ -2,7 +2,7 @@
 
 use pinnace_core::finding::Severity;
 use pinnace_core::image::image_at;
-use pinnace_core::plan::plural;
+use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;

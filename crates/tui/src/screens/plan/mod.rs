@@ -11,9 +11,10 @@ use pinnace_core::admission::{Consent, Freshness, Request};
 use pinnace_core::check;
 use pinnace_core::finding::{Code, Guess, Severity};
 use pinnace_core::id::ServiceId;
+use pinnace_core::name_list::plural;
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, SavedPlan,
-    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan, plural,
+    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan,
 };
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::sanitize::clean;

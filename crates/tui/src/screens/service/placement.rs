@@ -1,9 +1,9 @@
 //! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
 
+use pinnace_core::name_list::plural;
 use pinnace_core::placement_diagnosis::{
     ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
 };
-use pinnace_core::plan::plural;
 use pinnace_core::sanitize::clean;
 
 use crate::action::{Action, KeyContext};

@@ -2,8 +2,6 @@
 
 pub mod judge;
 mod notes;
-mod order;
-mod other_causes;
 pub(super) mod planning;
 mod rollback;
 

@@ -20,7 +20,7 @@ const PLACE: usize = 2;
 
 impl Planner<'_> {
     /// Returns the notes of a step that posts an update, the most important first.
-    pub(in crate::plan) fn notes(
+    pub(crate) fn notes(
         &self,
         service: &Service,
         target: &EditableFields,
@@ -50,7 +50,7 @@ impl Planner<'_> {
         let hosts = |tasks: &[&Task]| {
             let nodes = tasks.iter().filter_map(|task| self.world.nodes.get(task.node.as_ref()?));
             let mut names: Vec<&str> = nodes.map(|node| node.hostname.as_str()).collect();
-            names.sort();
+            names.sort_unstable();
             names.dedup();
             match names.len() {
                 0 => String::new(),
@@ -153,7 +153,7 @@ impl Planner<'_> {
     }
 
     /// Notes which steps keep the new image if a later one fails. The last one has none after it.
-    pub(in crate::plan) fn note_kept(&mut self) {
+    pub(crate) fn note_kept(&mut self) {
         let jumps =
             self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
         let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
@@ -193,7 +193,7 @@ impl Planner<'_> {
     }
 
     /// Notes the update delay of each service that has one, and the time that it and the whole change take.
-    pub(in crate::plan) fn note_delays(&mut self) {
+    pub(crate) fn note_delays(&mut self) {
         let delays: Vec<Option<RolloutDelay>> = self.steps.iter().map(|unit| self.delay_of(unit)).collect();
         let total = delays.iter().flatten().map(|delay| delay.least).fold(Duration::ZERO, Duration::saturating_add);
         for (unit, delay) in self.steps.iter_mut().zip(delays) {

@@ -5,8 +5,9 @@ use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::planned_update::PlannedUpdate;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::drift::Drift;
-use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here, redone};
-use crate::image::{ImageRef, apart, is_equivalent};
+use crate::history::{CandidateSource, RollbackTarget, describe_edits, drift, in_force, landings, ran_here, redone};
+use crate::image::{ImageRef, apart, is_equivalent, short};
+use crate::name_list::plural;
 use crate::pins::{EffectiveImage, ImageOrigin, effective};
 use crate::plan::edits::edits;
 use crate::plan::options::{
@@ -18,16 +19,18 @@ use crate::plan::{
     StepAction, StepKind, TaskImpact,
 };
 use crate::registry::{Fact, FactQuery, FactSource, ResolvedImage};
+use crate::sanitize::{clean, quoted};
 use crate::swarm::{
-    EditableFields, FailureAction, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
-    UPDATE_POLICY, admits, candidates, member_of, with_image,
+    EditableFields, FailureAction, GroupKey, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
+    UPDATE_POLICY, UpdateState, admits, candidates, member_of, with_image,
 };
+use crate::world::{OtherEdit, World};
 use crate::{check, pins};
 
 impl Planner<'_> {
     /// Plans a service whose effective image differs from that of the document in force, or that is no
     /// longer pinned.
-    pub(in crate::plan) fn wish(&mut self, service: &Service, effective: &EffectiveImage, floating: bool) {
+    pub(crate) fn wish(&mut self, service: &Service, effective: &EffectiveImage, floating: bool) {
         let version = effective.version.as_deref().unwrap_or_default();
         let reason = match &effective.origin {
             ImageOrigin::Pin(key) => format!("by {key}"),
@@ -95,7 +98,7 @@ impl Planner<'_> {
     }
 
     /// Adds a step. Its findings about nodes and policy are added once all steps are known.
-    pub(in crate::plan) fn push(
+    pub(crate) fn push(
         &mut self,
         service: &Service,
         target: &EditableFields,
@@ -151,7 +154,7 @@ impl Planner<'_> {
 
     /// Adds the findings about the circumstances of a step: its nodes, a running rollout, the update
     /// policy, the owner.
-    pub(in crate::plan) fn place_findings(&mut self, at: usize, loads: &NodeLoads<'_>) {
+    pub(crate) fn place_findings(&mut self, at: usize, loads: &NodeLoads<'_>) {
         let unit = &self.steps[at];
         // The checks of another number of replicas are made with its step.
         let Some(image) = unit.image().filter(|_| unit.action != StepAction::None) else {
@@ -182,14 +185,14 @@ impl Planner<'_> {
 
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
     /// policy does not have it yet, and nothing forbids it.
-    pub(in crate::plan) fn switches_to_start_first(&self, service: &Service) -> bool {
+    pub(crate) fn switches_to_start_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StartFirst
             && !service.policy.start_first
             && forbids_start_first(service).is_none()
     }
 
     /// Returns the target with the chosen update order.
-    pub(in crate::plan) fn replaced(&self, service: &Service, target: &EditableFields) -> EditableFields {
+    pub(crate) fn replaced(&self, service: &Service, target: &EditableFields) -> EditableFields {
         if self.switches_to_start_first(service) {
             return with_order(target, "start-first");
         }
@@ -204,12 +207,12 @@ impl Planner<'_> {
     }
 
     /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
-    pub(in crate::plan) fn switches_to_stop_first(&self, service: &Service) -> bool {
+    pub(crate) fn switches_to_stop_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StopFirst && needs_stop_first(service)
     }
 
     /// Returns the source of the registry credentials for an update.
-    pub(in crate::plan) fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
+    pub(crate) fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
         let (Ok(from), Ok(to)) = (ImageRef::parse(service.image()), ImageRef::parse(target)) else {
             return CredentialOrigin::Stored;
         };
@@ -231,7 +234,7 @@ impl Planner<'_> {
 
     /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known
     /// yet.
-    pub(in crate::plan) fn has_login(&mut self, host: &str) -> bool {
+    pub(crate) fn has_login(&mut self, host: &str) -> bool {
         let fact = self.facts.login(host);
         if !fact.answered() {
             self.wants.insert(crate::registry::FactQuery::Login(host.to_owned()));
@@ -240,7 +243,7 @@ impl Planner<'_> {
     }
 
     /// Plans a restart of the tasks of the services in a scope.
-    pub(in crate::plan) fn again(&mut self, scope: &Scope, by: RedeployImage) {
+    pub(crate) fn again(&mut self, scope: &Scope, by: RedeployImage) {
         let services: Vec<Service> =
             self.world.members(self.group).filter(|service| scope.holds(service)).cloned().collect();
         for service in &services {
@@ -311,7 +314,7 @@ impl Planner<'_> {
     }
 
     /// Plans how the drift of the services of a scope is resolved.
-    pub(in crate::plan) fn settle(&mut self, scope: &Scope, how: DriftResolution) {
+    pub(crate) fn settle(&mut self, scope: &Scope, how: DriftResolution) {
         let in_force = in_force(self.group, self.world);
         let mut drifted: Vec<(Service, Drift)> = Vec::new();
         for service in self.in_scope(scope) {
@@ -381,10 +384,36 @@ impl Planner<'_> {
         }
         self.pins_after = Some(text);
     }
+
+    /// Adds these warnings for the steps that replace tasks.
+    pub(crate) fn other_causes(&mut self) {
+        let world = self.world;
+        for unit in self.steps.iter().filter(|step| step.effect.restarts > 0).filter_map(Step::image) {
+            let Some(service) = world.services.get(&unit.service) else { continue };
+            let is_rollback = self.kind == PlanKind::Rollback;
+            if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
+                self.wants.insert(FactQuery::Tasks(service.id.clone()));
+            }
+            let goes_back = is_rollback && !unit.keeps_image();
+            let about_target = || edit_since(world, service, unit).or_else(|| not_the_image(world, service));
+            self.findings.extend(other_edit(world, service, Some(unit)).or_else(|| goes_back.then(about_target)?));
+        }
+        // No plan is the way out of a rollout that such an edit has paused.
+        for finding in self.findings.iter_mut().filter(|finding| finding.is(Code::RolloutActive)) {
+            let Some(service) = finding.services.first().and_then(|name| world.service_named(name)) else { continue };
+            match world.other_edit(service).filter(|_| service.is_rollout_paused()) {
+                Some(edit) if finding.severity == Severity::Error => {
+                    finding.hint = format!("{} changed: {}", edited(&edit), way_out(service, &edit, false));
+                }
+                Some(_) => finding.hint.clear(),
+                None => {}
+            }
+        }
+    }
 }
 
 /// Counts the tasks that restart and that stay: a task stays if it runs and matches the target.
-pub(in crate::plan) fn effect(service: &Service, target: &EditableFields, tasks: &[Task]) -> TaskImpact {
+pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task]) -> TaskImpact {
     let wanted: Vec<_> = tasks.iter().filter(|task| task.desired == TaskState::Running).collect();
     let count = match service.mode {
         ServiceMode::Replicated(replicas) => replicas,
@@ -402,12 +431,12 @@ pub(in crate::plan) fn effect(service: &Service, target: &EditableFields, tasks:
     }
 }
 
-pub(in crate::plan) fn matches_target(task: &Task, service: &Service, target: &EditableFields) -> bool {
+pub(crate) fn matches_target(task: &Task, service: &Service, target: &EditableFields) -> bool {
     task.places.platforms.value == target.platforms.value && matches_beside_platforms(task, service, target)
 }
 
 /// Returns whether a task differs from the target at most by its platforms.
-pub(in crate::plan) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
+pub(crate) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
     let same_force = number(task.places.force.value.as_ref()) == number(target.force.value.as_ref());
     let same_rest = match (&task.rest, &service.template) {
         (Some(task), template) => **task == *template,
@@ -416,7 +445,7 @@ pub(in crate::plan) fn matches_beside_platforms(task: &Task, service: &Service, 
     task.image == target.image && same_force && same_rest
 }
 
-pub(in crate::plan) fn number(value: Option<&serde_json::Value>) -> u64 {
+pub(crate) fn number(value: Option<&serde_json::Value>) -> u64 {
     value.and_then(serde_json::Value::as_u64).unwrap_or(0)
 }
 
@@ -424,4 +453,79 @@ pub(in crate::plan) fn number(value: Option<&serde_json::Value>) -> u64 {
 fn once_more(now: &EditableFields) -> EditableFields {
     let count = super::planning::number(now.force.value.as_ref());
     EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
+}
+
+/// Warns about an edit of more than the image after which a service has not run well; `unit` is what the plan does to it.
+pub(crate) fn other_edit(world: &World, service: &Service, unit: Option<&ImageStep>) -> Option<Finding> {
+    let edit = world.other_edit(service)?;
+    let effect = unit.map_or_else(|| "no image rollback undoes that".to_owned(), |_| risk(world, service));
+    let message = format!("{} changed, and no task is known to have run well since; {effect}", edited(&edit));
+    Some(warning(Code::OtherEdit, service, message, way_out(service, &edit, unit.is_some())))
+}
+
+/// Warns about a rollback to an image that ran with another template than the present one.
+fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let edit = world.edit_since(service, &step.to.image)?;
+    let message =
+        format!("{} changed since {} ran; {}", edited(&edit), clean(&short(&step.to.image)), risk(world, service));
+    let hint = if edit.docker_undoes {
+        way_out(service, &edit, true)
+    } else {
+        "make sure that this image works with it, or restore both with `docker service update`".to_owned()
+    };
+    Some(warning(Code::OtherEdit, service, message, hint))
+}
+
+fn edited(edit: &OtherEdit) -> String {
+    if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
+}
+
+/// Describes what a plan that leaves the edit in place may do to a service.
+fn risk(world: &World, service: &Service) -> String {
+    match world.health(&service.id).map_or(0, |health| health.running) {
+        0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
+        1 => "this plan does not undo that, and may cost the only running task".to_owned(),
+        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
+    }
+}
+
+/// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
+fn way_out(service: &Service, edit: &OtherEdit, is_posted: bool) -> String {
+    let rollback = format!("`docker service rollback {}` undoes that edit", quoted(&service.name));
+    match (edit.docker_undoes, is_posted) {
+        (true, true) => format!("{rollback}, but not after this plan is applied"),
+        (true, false) => rollback,
+        (false, _) => {
+            "undo that edit with `docker service update`, or deploy the earlier stack file: Docker's previous \
+                       spec is no way back"
+                .to_owned()
+        }
+    }
+}
+
+/// Warns about a rollback of a service in trouble whose image runs well in some of its tasks.
+fn not_the_image(world: &World, service: &Service) -> Option<Finding> {
+    let state = world.state(&service.id);
+    // A rollout of the image that has not ended is reason enough to go back.
+    let is_over = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
+    let is_rolling_out = service.update.as_ref().is_some_and(|update| !is_over(&update.state))
+        && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
+    let lacks_tasks = state.is_trouble() || state == HealthState::Starting;
+    if !lacks_tasks || is_rolling_out {
+        return None;
+    }
+    let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
+    let message = format!(
+        "{} runs well in {good} {}, so the image may not be the cause; this plan replaces {} too",
+        clean(&short(service.image())),
+        plural(good, "task"),
+        if good == 1 { "it" } else { "them" }
+    );
+    let group = quoted(&GroupKey::of(service).to_string());
+    let hint = format!("find the cause first: `l` shows the logs, `pinnace status {group}` the last error");
+    Some(warning(Code::NotTheImage, service, message, hint))
+}
+
+fn warning(code: Code, service: &Service, message: String, hint: String) -> Finding {
+    Finding::new(Severity::Warning, code, member_of(service), message).hint(hint).on([service.name.clone()])
 }

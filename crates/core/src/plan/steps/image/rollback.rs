@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::other_causes::other_edit;
+use super::planning::other_edit;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
@@ -32,7 +32,7 @@ fn not_known_to_run(case: &ImageCheckInput<'_>) -> Finding {
 
 impl Planner<'_> {
     /// Plans a rollback of the services in a scope.
-    pub(in crate::plan) fn back(&mut self, scope: &Scope, to: Option<&RollbackChoice>) {
+    pub(crate) fn back(&mut self, scope: &Scope, to: Option<&RollbackChoice>) {
         if let Some(RollbackChoice::Change(change)) = to
             && self.is_scale(change)
         {
@@ -63,7 +63,7 @@ impl Planner<'_> {
         self.pins_back(&ways);
     }
 
-    pub(in crate::plan) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
+    pub(crate) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
         let text = &way.places.image;
         let past = evidence(self.world, self.group, service, text);
         let reason = way.describe(&past);
@@ -129,7 +129,7 @@ impl Planner<'_> {
         }
     }
 
-    pub(in crate::plan) fn in_scope<'b>(&self, scope: &'b Scope) -> Vec<Service>
+    pub(crate) fn in_scope<'b>(&self, scope: &'b Scope) -> Vec<Service>
     where
         Self: 'b,
     {
@@ -314,14 +314,14 @@ impl Planner<'_> {
 
     /// Returns the look-ups that are still needed to know how an image fared in a service; tag lists are
     /// not among them.
-    pub(in crate::plan) fn unread(&self, service: &Service) -> BTreeSet<FactQuery> {
+    pub(crate) fn unread(&self, service: &Service) -> BTreeSet<FactQuery> {
         let mut wants = queries(self.world, self.group, service, self.facts);
         wants.retain(|want| !matches!(want, FactQuery::Tags(_)));
         wants
     }
 
     /// Returns the look-ups of records that are still needed to know the changes of a service.
-    pub(in crate::plan) fn unread_steps(&self, service: &Service) -> BTreeSet<FactQuery> {
+    pub(crate) fn unread_steps(&self, service: &Service) -> BTreeSet<FactQuery> {
         steps(self.world, self.group, service).1
     }
 
@@ -398,7 +398,7 @@ impl Planner<'_> {
 
     /// Returns the key that pins this service and no other: the one in force if it does, otherwise a new
     /// one.
-    pub(in crate::plan) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
+    pub(crate) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
         let others = || self.world.members(self.group).filter(|other| other.id != service.id);
         let in_force = doc.effective(self.group, service).map(|(key, _)| key);
         let own = in_force.filter(|key| !others().any(|other| pins::covers(key, self.group, other)));
@@ -411,7 +411,7 @@ impl Planner<'_> {
 
     /// Warns if only the journal knows that a service had an image, and if the image is of another repository than the
     /// present one.
-    pub(in crate::plan) fn check_provenance(&mut self, service: &Service, image: &ImageRef) {
+    pub(crate) fn check_provenance(&mut self, service: &Service, image: &ImageRef) {
         let by = || claimed_by(self.world, self.group, service, &image.text);
         let about = |code, message: String| {
             Finding::new(Severity::Warning, code, member_of(service), message).on([service.name.clone()])

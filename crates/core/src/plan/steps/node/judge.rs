@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use crate::change::{EditedFieldsState, TaskLine, Verdict, node_overtaken};
 use crate::id::{NodeId, ServiceId};
 use crate::journal::Direction;
-use crate::name_list::join_names;
-use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast, plural};
+use crate::name_list::{join_names, plural};
+use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast};
 use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
 use crate::time::age;
 
@@ -60,7 +60,7 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
                 let (count, all) = (missing.len(), look.expected().count());
                 let mut others: Vec<&str> = missing.iter().map(|(other, _)| other.service.as_str()).collect();
                 others.retain(|other| *other != forecast.service);
-                others.sort();
+                others.sort_unstable();
                 others.dedup();
                 let others = match others.as_slice() {
                     [] => String::new(),
@@ -191,7 +191,7 @@ impl<'a> NodeObservation<'a> {
     /// Names the services of some tasks, each once.
     fn named(&self, tasks: &[&Task]) -> String {
         let mut names: Vec<&str> = tasks.iter().map(|task| self.service_name(task)).collect();
-        names.sort();
+        names.sort_unstable();
         names.dedup();
         join_names(&names, NAMED)
     }

@@ -6,9 +6,9 @@ use crate::swarm::Node;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ManagerVotes {
     /// All managers: each of them counts for the majority.
-    pub(in crate::plan) members: usize,
+    pub(crate) members: usize,
     /// Those that the leader reaches.
-    pub(in crate::plan) reachable: usize,
+    pub(crate) reachable: usize,
 }
 
 impl ManagerVotes {
@@ -28,7 +28,7 @@ impl ManagerVotes {
     }
 
     /// Returns the votes after a node became a worker.
-    pub(in crate::plan) fn without(self, node: &Node) -> Self {
+    pub(crate) fn without(self, node: &Node) -> Self {
         let (member, reached) = (usize::from(node.reachability.is_some()), usize::from(node.is_reachable_manager()));
         Self { members: self.members - member, reachable: self.reachable - reached }
     }
@@ -50,7 +50,7 @@ impl ManagerVotes {
     }
 
     /// Returns the votes after a worker became a manager. Until it is reachable, it only raises the majority.
-    pub(in crate::plan) fn with_one_more(self) -> Self {
+    pub(crate) fn with_one_more(self) -> Self {
         Self { members: self.members + 1, reachable: self.reachable + 1 }
     }
 }

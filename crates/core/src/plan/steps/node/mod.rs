@@ -1,11 +1,10 @@
 //! The step that sets the availability or the role of a node, or removes it.
 
-pub(in crate::plan) mod drain_forecast;
+pub(crate) mod drain_forecast;
 pub mod judge;
-pub(in crate::plan) mod manager_votes;
-mod planning;
-pub(in crate::plan) mod removal;
-pub(in crate::plan) mod task_forecast;
+pub(crate) mod manager_votes;
+pub(crate) mod planning;
+pub(crate) mod task_forecast;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -1,34 +1,34 @@
 //! Plans that change nodes: whether they take tasks, or their role.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::drain_forecast::{DrainForecast, queries, tasks_on};
 use super::manager_votes::ManagerVotes;
-use super::removal::no_return;
 use super::task_forecast::at_most;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::id::NodeId;
 use crate::image::short;
-use crate::name_list::join_names;
-use crate::plan::planner::{Planner, plural};
+use crate::name_list::{join_names, plural};
+use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, Step, StepAction, StepKind, TaskFate,
     TaskForecast, TaskImpact,
 };
+use crate::problem::Problem;
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{
-    AVAILABILITY, Availability, Database, GroupKey, Node, NodeNames, NodeState, OwnTasks, Service, ServiceMode,
-    TaskState, WHOLE_NODE, member_of,
+    AVAILABILITY, Availability, Database, GroupKey, Node, NodeNames, NodeState, OwnTasks, Role, Service, ServiceMode,
+    TaskState, WHOLE_NODE, admits, candidates, member_of,
 };
 
 /// The planned change of one node.
-pub(in crate::plan) type NodeTarget<'a> = (&'a Node, NodeAction);
+pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
 
 impl<'a> Planner<'a> {
     /// Plans an action on nodes, given by their ids.
-    pub(in crate::plan) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
+    pub(crate) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
         let (mut targets, world) = (Vec::new(), self.world);
         for id in ids {
             match world.nodes.get(id) {
@@ -40,7 +40,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Plans the way back from a change of nodes: each gets the availability and the role that it had before.
-    pub(in crate::plan) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
+    pub(crate) fn nodes_back(&mut self, to: Option<&RollbackChoice>) {
         let history = self.world.history(self.group);
         let entry = match to {
             Some(RollbackChoice::Change(change)) => history.find(change),
@@ -145,7 +145,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns the name of a node, with its id if others have the same host name.
-    pub(in crate::plan) fn node_name(&self, node: &Node) -> String {
+    pub(crate) fn node_name(&self, node: &Node) -> String {
         NodeNames::new(self.world.nodes.values()).of(node)
     }
 
@@ -167,12 +167,9 @@ impl<'a> Planner<'a> {
 
 // What an operator has to know before a change of a node: warnings about its tasks, and the effects in notes.
 
-/// The most services that a note names.
-const NAMED: usize = 5;
-
 impl Planner<'_> {
     /// Adds the warnings about tasks that a drain does not just move.
-    pub(in crate::plan) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast]) {
+    pub(crate) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast]) {
         for task in tasks {
             let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
             let subject = format!("{}{member}", task.service);
@@ -246,7 +243,7 @@ impl Planner<'_> {
     }
 
     /// Returns the effects of an action on a node, the most important first.
-    pub(in crate::plan) fn node_notes(&self, node: &Node, action: NodeAction, tasks: &[TaskForecast]) -> Vec<String> {
+    pub(crate) fn node_notes(&self, node: &Node, action: NodeAction, tasks: &[TaskForecast]) -> Vec<String> {
         match action {
             NodeAction::Drain => self.drain_notes(node, tasks),
             NodeAction::Pause => {
@@ -318,7 +315,7 @@ impl Planner<'_> {
     }
 
     /// Adds the findings about the managers' majority, and refuses what would lose it.
-    pub(in crate::plan) fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+    pub(crate) fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
         let mut votes = ManagerVotes::new(self.world.nodes.values());
         for (node, action) in targets {
             let after = match action {
@@ -398,6 +395,113 @@ fn even(votes: ManagerVotes) -> Option<String> {
     let members = votes.members;
     let is_even = members.is_multiple_of(2) && members > 2;
     is_even.then(|| format!("{members} managers tolerate no more losses than {}", members - 1))
+}
+
+// The removal of a node that is down: what the swarm forgets with it, and why it may not be removed. The engine refuses to
+// remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
+
+/// The most services or labels that a note names.
+const NAMED: usize = 5;
+
+/// The way of a removed node's machine back into the swarm.
+pub const REJOIN: &str =
+    "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: it becomes a new node";
+
+/// Returns the reason why a node cannot be removed now; `None` if it can.
+pub fn removal_obstacle(node: &Node) -> Option<Problem> {
+    let name = clean(&node.hostname);
+    if node.state != NodeState::Down {
+        let message = format!("the node is {}: only a node that is down can be removed", node.state);
+        return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
+    }
+    let is_manager = node.role == Role::Manager || node.reachability.is_some();
+    is_manager.then(|| {
+        let message = "it is a manager, and counts for the majority as long as it is one".to_owned();
+        Problem::new(message, format!("demote it first: `pinnace node demote {name}`"))
+    })
+}
+
+/// Returns the finding for a removal that should be taken back.
+pub(crate) fn no_return(name: &str) -> Finding {
+    let message = "it was removed from the swarm, which cannot be taken back";
+    Finding::new(Severity::Info, Code::NoWayBack, clean(name), message).hint(REJOIN)
+}
+
+impl Planner<'_> {
+    /// Adds the findings about nodes that are to be removed: why one cannot be, else what is lost with it.
+    pub(crate) fn removal_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+        let removed = || targets.iter().filter(|(_, action)| *action == NodeAction::Remove).map(|(node, _)| *node);
+        let remaining: Vec<&Node> =
+            self.world.nodes.values().filter(|node| removed().all(|gone| gone.id != node.id)).collect();
+        for node in removed() {
+            let name = self.node_name(node);
+            let about = |severity, code, subject: String, message: String, hint: String| {
+                Finding::new(severity, code, subject, message).hint(hint).on([node.hostname.clone()])
+            };
+            if let Some(Problem { why: message, hint }) = removal_obstacle(node) {
+                self.findings.push(about(Severity::Error, Code::NodeUnusable, name, message, hint));
+                continue;
+            }
+            let message = "the removal cannot be taken back".to_owned();
+            self.findings.push(about(Severity::Warning, Code::NodeRemoval, name, message, REJOIN.to_owned()));
+            for service in self.world.services.values().filter(|service| is_bound(service, node, &remaining)) {
+                let rules = service.constraints.iter().map(|rule| clean(rule)).collect::<Vec<_>>().join(", ");
+                let rules = if rules.is_empty() { "platform".to_owned() } else { rules };
+                let message = format!("no remaining node satisfies its placement ({rules})");
+                let hint = "change its constraint, or give another node the label: `docker node update --label-add`";
+                let subject = clean(&service.name);
+                self.findings.push(about(Severity::Warning, Code::TaskStranded, subject, message, hint.to_owned()));
+            }
+        }
+    }
+
+    /// Returns what the swarm forgets with a node, the most important first.
+    pub(crate) fn removal_notes(&self, node: &Node) -> Vec<String> {
+        if removal_obstacle(node).is_some() {
+            return Vec::new();
+        }
+        let mut counted: BTreeMap<&str, &Service> = BTreeMap::new();
+        let mut tasks = 0;
+        for service in self.world.services.values() {
+            let on_it = |task: &&crate::swarm::Task| task.node.as_ref() == Some(&node.id) && task.is_on_its_node();
+            let count = self.world.tasks(&service.id).iter().filter(on_it).count();
+            if count > 0 {
+                tasks += count;
+                counted.insert(&service.name, service);
+            }
+        }
+        let mut notes = vec![if tasks == 0 {
+            "the swarm counts no task on it; if its machine runs, containers may still run there".to_owned()
+        } else {
+            let names = join_names(&counted.keys().map(|name| clean(name)).collect::<Vec<_>>(), NAMED);
+            let noun = plural(tasks, "task");
+            format!(
+                "the swarm still counts {tasks} {noun} on it ({names}): if its machine runs, their containers may too"
+            )
+        }];
+        let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
+        let data: Vec<String> =
+            data.map(|one| clean(&format!("{} of {}", one.needs.local_data.join(", "), one.name))).collect();
+        if !data.is_empty() {
+            notes.push(format!("data that stays on its disk: {}", join_names(&data, NAMED)));
+        }
+        if !node.labels.is_empty() {
+            let labels: Vec<String> = node.labels.iter().map(|(key, value)| clean(&format!("{key}={value}"))).collect();
+            notes.push(format!("its labels are lost: {}", join_names(&labels, NAMED)));
+        }
+        let votes = ManagerVotes::new(self.world.nodes.values());
+        notes.push(format!("it has no vote: {} of {} managers stay reachable", votes.reachable, votes.members));
+        notes
+    }
+}
+
+/// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
+fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
+    let fits = |nodes: &[&Node]| {
+        candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.places, node))
+    };
+    let wants_tasks = !matches!(service.mode, ServiceMode::Replicated(0));
+    wants_tasks && !service.mode.is_job() && fits(&[node]) && !fits(remaining)
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ pub enum OtherInstances {
 
 impl OtherInstances {
     /// Returns what an operator has to know of the db node, in a clause; `None` if it runs on.
-    pub(in crate::plan) fn warning(self) -> Option<&'static str> {
+    pub(crate) fn warning(self) -> Option<&'static str> {
         match self {
             Self::Running => None,
             Self::None => Some("runs nowhere else"),
@@ -163,7 +163,7 @@ impl TaskForecast {
 
 /// Returns what an operator has to know before a drain, by service: it is part of the plan's identity. Tasks that
 /// only move come and go, and make no plan stale; nor do those of a service that fails again and again.
-pub(in crate::plan) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<&str>, bool)> {
+pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<&str>, bool)> {
     let is_risk = |task: &&TaskForecast| !task.was_failing && (task.label().1 || task.returns_with.is_some());
     let risk = |task| {
         let TaskForecast { service_id, fate, returns_with, is_last, .. }: &TaskForecast = task;

@@ -1,7 +1,7 @@
 //! The step that sets the number of replicas of a service.
 
 pub mod judge;
-pub(in crate::plan) mod planning;
+pub(crate) mod planning;
 
 use serde_json::Value;
 

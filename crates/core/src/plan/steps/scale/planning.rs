@@ -11,10 +11,11 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, Direction, StepState};
+use crate::name_list::plural;
 use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage, Step,
-    StepAction, StepKind, TaskImpact, plural,
+    StepAction, StepKind, TaskImpact,
 };
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
@@ -33,7 +34,7 @@ struct NewNumber {
 
 impl Planner<'_> {
     /// Plans the numbers of replicas of services, by their names.
-    pub(in crate::plan) fn scale(&mut self, wanted: &BTreeMap<String, ReplicaTarget>) {
+    pub(crate) fn scale(&mut self, wanted: &BTreeMap<String, ReplicaTarget>) {
         let mut loads = self.world.loads();
         for (name, target) in wanted {
             let world = self.world;
@@ -53,7 +54,7 @@ impl Planner<'_> {
     }
 
     /// Returns whether a change set numbers of replicas; adds a look-up if its record is not read yet.
-    pub(in crate::plan) fn is_scale(&mut self, change: &ChangeId) -> bool {
+    pub(crate) fn is_scale(&mut self, change: &ChangeId) -> bool {
         let Some(entry) = self.world.history(self.group).find(change) else { return false };
         if entry.record.is_none() && !self.world.history(self.group).is_gone(entry) {
             self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
@@ -62,7 +63,7 @@ impl Planner<'_> {
     }
 
     /// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
-    pub(in crate::plan) fn unscale(&mut self, scope: &Scope, change: &ChangeId) {
+    pub(crate) fn unscale(&mut self, scope: &Scope, change: &ChangeId) {
         self.kind = PlanKind::Scale;
         let world = self.world;
         let record = world.history(self.group).find(change).and_then(|entry| entry.record.as_ref());

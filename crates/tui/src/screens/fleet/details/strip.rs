@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history::timeline;
 use pinnace_core::id::ServiceId;
-use pinnace_core::plan::{Scope, plural};
+use pinnace_core::name_list::plural;
+use pinnace_core::plan::Scope;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Task, TaskState};
 use pinnace_core::world::World;

@@ -14,7 +14,7 @@ use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
 use pinnace_core::time::Time;
 
-use crate::model::unfinished_changes;
+use crate::model::changes;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
 use crate::screens::fleet::rows::service::{is_news, is_old, missing, row};
 use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow};
@@ -172,7 +172,7 @@ impl<'a> GroupMembers<'a> {
             troubled: self.healths().filter(|health| health.state.is_trouble()).count() + self.missing.len(),
             images: images.into_iter().map(str::to_owned).collect(),
             drifted: self.services.iter().filter(has_drifted).count(),
-            unfinished: view.world.history(key).unfinished().map(unfinished_changes::describe),
+            unfinished: view.world.history(key).unfinished().map(changes::describe),
             is_old: is_old(view.world),
             cluster: view.flat.map(clean),
         }

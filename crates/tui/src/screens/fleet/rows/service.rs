@@ -11,8 +11,8 @@ use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::badges::{Badge, badges};
+use crate::model::changes;
 use crate::model::tasks::{cause, short_error};
-use crate::model::unfinished_changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServiceProblem, ServiceRow};
 
@@ -141,7 +141,7 @@ fn changed(
 ) -> Option<RecentServiceChange> {
     let history = view.world.history(group);
     if let Some(entry) = history.unfinished().filter(|_| group.kind == GroupKind::Service) {
-        return Some(RecentServiceChange::Unfinished(unfinished_changes::describe(entry)));
+        return Some(RecentServiceChange::Unfinished(changes::describe(entry)));
     }
     if health.engine_rolled_back {
         let update = service.update.as_ref();

@@ -3,7 +3,8 @@
 use pinnace_core::admission::Freshness;
 use pinnace_core::finding::Guess;
 use pinnace_core::image::image_at;
-use pinnace_core::plan::{CredentialOrigin, Plan, plural};
+use pinnace_core::name_list::plural;
+use pinnace_core::plan::{CredentialOrigin, Plan};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::age;
