@@ -224,6 +224,7 @@ mod tests {
         };
         serde_json::from_value(serde_json::json!({"object": "node", "service": "n", "service_id": "n", "member": "n",
             "node": "", "action": "new", "from": {"image": "", "digest": null}, "to": {"image": "", "digest": null},
+            "edits": [{"path": "/Availability", "before": "active", "after": "drain"}],
             "reasons": [], "rest": "", "tasks": tasks.iter().map(task).collect::<Vec<_>>()}))
         .unwrap()
     }
