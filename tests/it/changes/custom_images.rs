@@ -1,5 +1,5 @@
 //! The five test cases of pgEdge control-plane pull request 401 on a real swarm: images named for a database or for a
-//! db node. The simulated version covers more: `scripts/custom_images.rs`.
+//! db node. The simulated version covers more: `scripts/plans/custom_images.rs`.
 
 use serde_json::{Value, json};
 

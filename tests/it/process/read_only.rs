@@ -1,5 +1,5 @@
 //! Each way to make a cluster read-only, with the program as its users start it, behind a proxy that sees all requests.
-//! `scripts/read_only.rs` tries each verb and action on a cluster that is read-only.
+//! `scripts/safety/read_only.rs` tries each verb and action on a cluster that is read-only.
 
 use std::process::Command;
 

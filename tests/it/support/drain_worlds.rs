@@ -1,5 +1,5 @@
 //! Random services for drains, and the comparison of a plan's prediction with what became of the tasks. The simulator
-//! (`scripts/nodes.rs`) and the lab (`drains.rs`) share both.
+//! (`scripts/changes/nodes.rs`) and the lab (`drains.rs`) share both.
 
 use std::collections::{BTreeMap, BTreeSet};
 

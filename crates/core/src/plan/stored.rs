@@ -31,7 +31,7 @@ impl UnitObject {
     }
 }
 
-/// A stored step. docs/journal.md describes the keys.
+/// A stored step. docs/json.md describes the keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub(super) struct Unit {

@@ -127,13 +127,7 @@ async fn a_registry_that_answers_again_is_asked_about_the_running_tag() {
     // A look-up that failed just now is not repeated.
     desk.idle(8).await;
     desk.press("R");
-    let is_stale = |text: &str| text.contains("stale: the target of shop_a is r.example:5000/app:1 now");
-    desk.wait("the plan", 30, |text| text.contains("plan is up to date") || is_stale(text)).await;
-    // The answer may come just after the plan.
-    if is_stale(&desk.text()) {
-        desk.press("ctrl-r");
-        desk.wait("the new plan", 30, |text| text.contains("plan is up to date")).await;
-    }
+    desk.wait("the plan", 30, |text| text.contains("plan is up to date")).await;
     assert!(desk.text().contains("latest → 1 "), "{}", desk.text());
 }
 

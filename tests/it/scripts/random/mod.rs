@@ -2,7 +2,7 @@
 //! the journal must keep its guarantees.
 //!
 //! `PINNACE_SEQUENCES=5000` runs more sequences, `PINNACE_SEED=17` prints the log of a single one, and
-//! `PINNACE_SHRINK=0` disables the reduction of failing ones. Sequences that failed once are kept in `found.rs` in
+//! `PINNACE_SHRINK=0` disables the reduction of failing ones. Sequences that failed once are kept in `regressions.rs` in
 //! reduced form, so that they do not depend on the generator.
 
 mod claims;
