@@ -294,7 +294,9 @@ impl Wire {
             Act::Pass => Ok(()),
             Act::Cut => Err(broken()),
             Act::Stop => {
-                panic!("a program within this process cannot be stopped; `random/faulty_connection.rs` holds what it sends")
+                panic!(
+                    "a program within this process cannot be stopped; `random/faulty_connection.rs` holds what it sends"
+                )
             }
             Act::Kill => {
                 self.dead.store(true, Ordering::SeqCst);

@@ -179,3 +179,29 @@ impl<'de> Deserialize<'de> for Step {
         Unit::deserialize(deserializer)?.try_into().map_err(serde::de::Error::custom)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::swarm::{AVAILABILITY, IMAGE, NODE_ROLE, WHOLE_NODE};
+
+    #[test]
+    fn values_in_words() {
+        for (object, path, before, after, wanted) in [
+            ("service", REPLICAS, None, Some(3.into()), Some(("1 replica", "3 replicas"))),
+            ("service", REPLICAS, Some(5.into()), Some(0.into()), Some(("5 replicas", "0 replicas"))),
+            ("node", AVAILABILITY, Some("active".into()), Some("drain".into()), Some(("active", "drain"))),
+            ("node", NODE_ROLE, Some("manager".into()), Some("worker".into()), Some(("manager", "worker"))),
+            ("node", WHOLE_NODE, Some("drain".into()), None, Some(("in the swarm", "removed"))),
+            ("service", IMAGE, Some("r/a:1".into()), Some("r/a:2".into()), None),
+        ] {
+            let (edit, image) = (SpecEdit { path: path.to_owned(), before, after, kept: false }, SpecImage::new(""));
+            let unit = json!({"object": object, "service": "a", "service_id": "a", "member": "a", "node": "",
+                "action": "new", "from": image, "to": image, "reasons": [], "rest": "", "edits": [edit]});
+            let step = Step::deserialize(&unit).unwrap();
+            let words = step.plain_values();
+            assert_eq!(words.as_ref().map(|words| (words.from.as_str(), words.to.as_str())), wanted, "{path}");
+            assert_eq!(Unit::from(&step), Unit::deserialize(&unit).unwrap(), "{path}");
+        }
+    }
+}
