@@ -325,7 +325,7 @@ pub struct ClusterOutput {
     pub hint: Option<String>,
 }
 
-/// An event that no change explains, in [`HistoryOutput`](super::v1::HistoryOutput).
+/// An event that no change explains, in [`HistoryOutput`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryExternalEvent {
     /// The time of the event, by the leader's clock; or when it was first seen.
@@ -394,7 +394,7 @@ pub struct TimelineEvent {
     pub subject: String,
     /// What happened, in one line.
     pub summary: String,
-    /// As in [`HistoryChange`](super::v1::HistoryChange): why nobody is known to carry out an open change.
+    /// As in [`HistoryChange`]: why nobody is known to carry out an open change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
     /// The author, as far as it is known; empty if it is not, or if there is none.
@@ -419,7 +419,7 @@ impl From<&TimelineEntry<'_>> for TimelineEvent {
     }
 }
 
-/// An operator's order to a change, in [`HistoryChange`](super::v1::HistoryChange).
+/// An operator's order to a change, in [`HistoryChange`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryCommand {
     /// The time of the order, by the clock of the operator's machine.

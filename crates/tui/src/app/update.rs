@@ -245,7 +245,7 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
     }
 }
 
-/// The rate of [`Msg::Tick`](crate::Msg::Tick): how often time alone changes the screen.
+/// The rate of [`Msg::Tick`]: how often time alone changes the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TickRate {
     /// Every minute: only ages change.
@@ -267,7 +267,7 @@ impl TickRate {
     }
 }
 
-/// Returns the rate at which to send [`Msg::Tick`](crate::Msg::Tick).
+/// Returns the rate at which to send [`Msg::Tick`].
 pub fn pace(state: &State) -> TickRate {
     let typed = |screen: &OpenScreen| match screen {
         OpenScreen::Pins(pins) => pins.text.as_ref().is_some_and(|text| text.edited.is_some()),
