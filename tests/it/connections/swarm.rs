@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use crate::lab::is_seed;
 use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
@@ -120,10 +121,7 @@ async fn every_manager_tells_the_same_swarm() {
         let version = docker.version().await.unwrap();
         assert_eq!((version.api.as_str(), &version.engine), (info.engine.api.as_str(), &info.engine.version));
         assert!(docker.nodes().await.unwrap().iter().any(|node| node.leader && node.takes_tasks()));
-        // Other tests make and remove theirs at the same time.
-        let is_lasting = |service: &Service| service.label("it").is_none() && !service.name.starts_with("it-");
-        let lasting = services.into_iter().filter(is_lasting);
-        names.push(lasting.map(|service| service.name).collect());
+        names.push(services.into_iter().map(|service| service.name).filter(|name| is_seed(name)).collect());
     }
     assert!(names.len() > 1 && names.windows(2).all(|pair| pair[0] == pair[1]), "{names:?}");
     assert!(names[0].contains("kitchen-sink"));
@@ -136,11 +134,7 @@ async fn tasks_match_the_templates_they_were_made_from() {
     let docker = docker(&sockets[0], true);
     let services: Vec<Service> = docker.services(None).await.unwrap();
     let mut compared = BTreeSet::new();
-    // Other tests update theirs between the two readings.
-    let is_lasting = |service: &&Service| {
-        service.previous.is_none() && service.label("it").is_none() && !service.name.starts_with("it-")
-    };
-    for service in services.iter().filter(is_lasting) {
+    for service in services.iter().filter(|service| service.previous.is_none() && is_seed(&service.name)) {
         for task in docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await.unwrap() {
             assert_eq!(task.rest.as_deref(), Some(&service.template), "{}", service.name);
             assert_eq!(*task.places, ran(&service.places), "{}", service.name);

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use serde_json::{Value, json};
 
-use super::{Engine, Lab, name, wait_for};
+use super::{Engine, Lab, name, wait_for, wait_or_describe};
 
 /// One second, in nanoseconds.
 const SECOND: u64 = 1_000_000_000;
@@ -68,9 +68,11 @@ impl Group {
         for service in &self.services {
             let spec: Value = serde_json::from_str(&self.engine.spec(service)).unwrap();
             let replicas = spec["Mode"]["Replicated"]["Replicas"].as_u64().unwrap_or(1);
-            wait_for(&format!("the tasks of {service}"), 60, || {
-                (self.engine.running(service).len() as u64 == replicas).then_some(())
-            });
+            let what = || {
+                let rollout = &self.engine.get(&format!("/services/{service}"))["UpdateStatus"];
+                format!("{replicas} tasks of {service}; rollout: {rollout}\n{}", self.engine.describe_tasks(service))
+            };
+            wait_or_describe(what, 60, || (self.engine.running(service).len() as u64 == replicas).then_some(()));
         }
     }
 

@@ -134,6 +134,12 @@ pub fn name(kind: &str) -> String {
     format!("it-{kind}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
+/// Returns true for a service that the lab starts with. Any other belongs to a test, which may change or remove it at any time.
+pub fn is_seed(service: &str) -> bool {
+    ["cron-box", "failing", "kitchen-sink", "oneshot-migrate", "parked"].contains(&service)
+        || ["postgres-storefront-", "storefront-", "shop_"].iter().any(|group| service.starts_with(group))
+}
+
 /// Returns a timeout: five times the duration on an idle machine, in seconds. Busy machines need longer,
 /// and only failures reach the timeout.
 pub fn limit(seconds: u64) -> Duration {
@@ -141,13 +147,18 @@ pub fn limit(seconds: u64) -> Duration {
 }
 
 /// Waits until `check` returns a value; panics with the name after the timeout.
-pub fn wait_for<T>(what: &str, seconds: u64, mut check: impl FnMut() -> Option<T>) -> T {
+pub fn wait_for<T>(what: &str, seconds: u64, check: impl FnMut() -> Option<T>) -> T {
+    wait_or_describe(|| what.to_owned(), seconds, check)
+}
+
+/// Waits until `check` returns a value; after the timeout, panics with what `what` says then.
+pub fn wait_or_describe<T>(what: impl Fn() -> String, seconds: u64, mut check: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
         if let Some(found) = check() {
             return found;
         }
-        assert!(since.elapsed() < limit(seconds), "waited {:?} in vain for {what}", limit(seconds));
+        assert!(since.elapsed() < limit(seconds), "waited {:?} in vain for {}", limit(seconds), what());
         std::thread::sleep(Duration::from_millis(50));
     }
 }

@@ -45,6 +45,7 @@ fn push(lab: &Lab, row: &Row, at: usize) -> Image {
 
 fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
     let group = service(lab, old, &row.spec());
+    println!("{}: {}", group.name, row.name);
     group.wait_until_up();
     let before = group.specs();
     let (goes, did) = (row.gone.then(|| new.clone()), AtomicBool::new(false));
@@ -62,6 +63,7 @@ fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
     let args = ["apply", &group.name, "--pin", &new.text, "--ack", "--settle", &settle, "--json"];
     let said = Program::new(&proxy.socket()).run(&args).exit(i32::from(row.outcome != "done"));
     let told = said.json();
+    println!("{}: {} {}", group.name, told["outcome"], told["failures"]);
     row.judge(&told);
     let landed = proxy.calls().iter().filter(|call: &&Call| call.landed()).count();
     // An update that only continues a rollout, which the engine pauses now and then, has the same spec: it does not count.
