@@ -11,7 +11,7 @@ use pinnace_core::admission::{Need, Request};
 use pinnace_core::change::{
     self, CommandContext, OperatorCommand, Progress, WAITS, contradicted, contradiction_note, edited_by_others,
 };
-use pinnace_core::journal::{ChangeEntry, STILL};
+use pinnace_core::journal::{ChangeEntry, STILL, find_change};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::world::World;
@@ -31,10 +31,7 @@ pub async fn run(
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let found = world.histories().find_map(|history| history.find(change)).cloned();
-    let Some(entry) = found else {
-        return Err(usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"));
-    };
+    let entry = named(&world, change)?.clone();
     let slot = entry.slot.clone();
     if slot.labels.state.is_terminal() {
         let state = slot.labels.state.label();
@@ -75,6 +72,13 @@ pub async fn run(
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     apply::follow(&session, admitted, how, json).await
+}
+
+/// Returns the change that an id or its beginning names.
+fn named<'a>(world: &'a World, change: &str) -> Result<&'a ChangeEntry, Failure> {
+    let found = find_change(world.histories(), change)
+        .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
+    found.ok_or_else(|| usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"))
 }
 
 fn order(choice: ResumeChoice) -> Option<OperatorCommand> {

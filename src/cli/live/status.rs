@@ -6,7 +6,7 @@ use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
 use pinnace_core::history::NodeCondition;
 use pinnace_core::image::digest_of;
-use pinnace_core::journal::{GroupHistory, short_id};
+use pinnace_core::journal::GroupHistory;
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
@@ -40,10 +40,10 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
 fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
     let cluster = session.option();
     for entry in world.histories().filter_map(GroupHistory::unfinished) {
-        let (id, labels) = (short_id(&entry.slot.change), &entry.slot.labels);
+        let (id, labels) = (&entry.slot.change, &entry.slot.labels);
         if only.is_none_or(|only| labels.group == only.to_string()) {
             let text =
-                format!("change {id} of {} is {}: see `pinnace resume {id}{cluster}`", labels.group, entry.outcome());
+                format!("a change of {} is {}: see `pinnace resume {id}{cluster}`", labels.group, entry.outcome());
             session.out.note(&clean(&text));
         }
     }

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, StepState};
+use crate::name_list::join_names;
 use crate::plan::ChangeRecord;
+use crate::sanitize::clean;
 use crate::time::Time;
 
 /// The age of the last heartbeat after which an owner counts as unresponsive without a wait. An owner writes every few
@@ -237,11 +239,7 @@ impl GroupHistory {
 
     /// Returns the change with this id, or the only change whose id starts with it.
     pub fn find(&self, change: &str) -> Option<&ChangeEntry> {
-        let mut found = self.entries.values().filter(|entry| entry.slot.change.starts_with(change));
-        match (found.next(), found.next()) {
-            (Some(entry), None) => Some(entry),
-            _ => self.entries.values().find(|entry| entry.slot.change == change),
-        }
+        find_change([self], change).ok().flatten()
     }
 
     /// Returns the unfinished change; a group has at most one.
@@ -268,6 +266,44 @@ impl GroupHistory {
             },
         }
     }
+}
+
+/// The most changes that a refusal names.
+const NAMED: usize = 8;
+
+/// The changes that the beginning of an id may mean, newest first. An id begins with the time, so all changes of about a minute
+/// share their first eight characters, also across groups.
+#[derive(Clone, Debug)]
+pub struct AmbiguousId<'a>(Vec<&'a ChangeEntry>);
+
+impl std::fmt::Display for AmbiguousId<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let name = |entry: &&ChangeEntry| {
+            let slot = &entry.slot;
+            clean(&format!("{} (change {} of {}, {})", slot.change, slot.seq, slot.labels.group, entry.outcome()))
+        };
+        let names: Vec<String> = self.0.iter().map(name).collect();
+        write!(f, "the ids of {} changes begin with it: {}", names.len(), join_names(&names, NAMED))
+    }
+}
+
+/// Returns the change with this id, or the only one whose id begins with the text.
+///
+/// # Errors
+/// The changes whose ids begin with it, if there are several.
+pub fn find_change<'a>(
+    histories: impl IntoIterator<Item = &'a GroupHistory>,
+    text: &str,
+) -> Result<Option<&'a ChangeEntry>, AmbiguousId<'a>> {
+    let all = histories.into_iter().flat_map(GroupHistory::newest_first);
+    let mut found: Vec<&ChangeEntry> = all.filter(|entry| entry.slot.change.starts_with(text)).collect();
+    // Of slots that name the same change, the first claim is the true one.
+    let exact = found.iter().rfind(|entry| entry.slot.change == text);
+    if exact.is_some() || found.len() < 2 {
+        return Ok(exact.or(found.first()).copied());
+    }
+    found.sort_by(|one, other| other.slot.change.cmp(&one.slot.change));
+    Err(AmbiguousId(found))
 }
 
 #[cfg(test)]

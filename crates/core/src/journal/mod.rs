@@ -18,7 +18,7 @@ pub use external_event::unknown_events;
 pub(crate) use external_event::{EventAspect, EventTime, is_well, may_be_same_revision};
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction};
 pub(crate) use external_event::{KnownEvents, add_events};
-pub use group_history::{ChangeEntry, GroupHistory, OwnerState, UnreadableRecord};
+pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
 pub use slot::operator_name;
 pub use slot::{ChangeSlot, SlotContent, slot_name};
@@ -53,7 +53,7 @@ pub const LABEL_SEEN: &str = "pinnace.seen";
 /// The largest size of a record's JSON, in bytes: the engine's limit for a config's data, before base64.
 pub const RECORD_LIMIT: usize = 1_023_999;
 
-/// Returns the beginning of a change's id, by which people and commands name it.
+/// Returns the beginning of a change's id, for a label. Other changes may share it, so a command in a hint has the whole id.
 pub fn short_id(change: &str) -> String {
     crate::sanitize::clean(change).chars().take(8).collect()
 }

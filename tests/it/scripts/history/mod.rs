@@ -1,5 +1,6 @@
 //! The journal, and what is known of the past.
 
+mod change_ids;
 mod drift;
 mod events;
 mod history_events;

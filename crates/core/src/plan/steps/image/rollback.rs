@@ -300,7 +300,7 @@ impl Planner<'_> {
                 None => self.wants.extend(self.tags_to_read(&service, text)),
             }
         }
-        if ways.is_empty() && self.wants.is_empty() {
+        if ways.is_empty() && self.wants.is_empty() && !self.refuses_as_ambiguous(text) {
             let finding = Finding::new(
                 Severity::Error,
                 Code::NoWayBack,
@@ -310,6 +310,14 @@ impl Planner<'_> {
             self.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
         }
         ways
+    }
+
+    /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
+    pub(crate) fn refuses_as_ambiguous(&mut self, text: &str) -> bool {
+        let Err(several) = crate::journal::find_change([self.world.history(self.group)], text) else { return false };
+        let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
+        self.findings.push(finding.hint("name one by its whole id"));
+        true
     }
 
     /// Returns the look-ups that are still needed to know how an image fared in a service; tag lists are

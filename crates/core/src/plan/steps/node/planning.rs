@@ -44,6 +44,7 @@ impl<'a> Planner<'a> {
         let history = self.world.history(self.group);
         let entry = match to {
             Some(RollbackChoice::Change(change)) => history.find(change),
+            Some(RollbackChoice::Image(text)) if self.refuses_as_ambiguous(text) => return,
             Some(RollbackChoice::Image(text)) => history.find(text),
             None => history.newest_ended(),
         };
