@@ -166,6 +166,8 @@ pub struct Admitted {
 pub struct Takeover {
     pub change: ChangeId,
     pub order: OperatorCommand,
+    /// Set if the operator accepts a cost that shows only while the order is carried out.
+    pub is_acknowledged: bool,
 }
 
 impl Admitted {
@@ -196,7 +198,9 @@ pub fn admit(request: Request<'_>, guard: Guard<'_>, consent: &Consent) -> Resul
     }
     let (plan, takeover) = match request {
         Request::Apply { draft, .. } => (&draft.plan, None),
-        Request::TakeOver { change, plan, order, .. } => (plan, Some(Takeover { change: change.to_owned(), order })),
+        Request::TakeOver { change, plan, order, .. } => {
+            (plan, Some(Takeover { change: change.to_owned(), order, is_acknowledged: consent.warnings }))
+        }
     };
     Ok(Admitted { plan: Box::new(plan.clone()), takeover, reason: consent.reason.clone() })
 }

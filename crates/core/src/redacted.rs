@@ -12,7 +12,7 @@ impl Redacted {
         Self(text.into())
     }
 
-    /// Returns the plain text; only requests to a registry or an engine may use it.
+    /// Returns the plain text; only requests to a registry or an engine may use it, and a screen that is not recorded.
     pub fn reveal(&self) -> &str {
         &self.0
     }

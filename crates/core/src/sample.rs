@@ -61,6 +61,7 @@ pub fn service(name: &str, image: &str) -> Service {
         previous: None,
         previous_differs: Vec::new(),
         previous_template: None,
+        compared: None,
         previous_placement: None,
         mode: ServiceMode::Replicated(1),
         replicas: Some(1.into()),

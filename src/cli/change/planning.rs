@@ -136,7 +136,7 @@ fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOptio
         let scope = selector::scope(world, group, name).ok_or_else(none)?;
         order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }
-    Ok(PlanOptions { sending, replacing, order, allow: ways.allow.iter().cloned().collect() })
+    Ok(PlanOptions { sending, replacing, order, allow: ways.allow.iter().cloned().collect(), ..PlanOptions::default() })
 }
 
 // The goal of `plan` and `apply`: an edit of the pins, or the resolution of drift.

@@ -4,6 +4,9 @@
 use crate::plan::counted_replicas;
 use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 
+/// Says that another client changed a service and left its image.
+pub const OTHER_REVISION: &str = "another client gave it another revision";
+
 /// Describes what another client did to a service whose edited fields hold neither the original nor the
 /// target values. `target` is the image that the service should have.
 pub fn overtaken(service: &Service, target: &str) -> String {

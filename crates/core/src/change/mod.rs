@@ -13,7 +13,7 @@ mod service_observation;
 mod verdict;
 
 pub use choice_descriptions::{CommandContext, contradiction_note, offer};
-pub use conflict_descriptions::{MEDDLED, meddled, node_overtaken, overtaken, replicas_set};
+pub use conflict_descriptions::{MEDDLED, OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
 pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCommand, StepPhase, TaskLine, WAITS};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::{after, stuck};

@@ -8,8 +8,8 @@ use crate::check::rollout_end::monitor_time;
 use crate::id::NodeId;
 use crate::journal::Direction;
 use crate::swarm::{
-    Node, NodeState, RestartCondition, RollbackOrigin, Service, ServiceMode, Task, TaskState, UpdateState, admits,
-    candidates, share_slot,
+    Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskState,
+    UpdateState, admits, candidates, share_slot,
 };
 use crate::time::{Time, span};
 
@@ -58,6 +58,8 @@ pub struct ServiceObservation<'a> {
     pub target: &'a str,
     /// The number of replicas that the step sets; `None` for a step that is about an image.
     pub scaling: Option<ReplicaChange<'a>>,
+    /// Set if the step restores a template, which then tells new tasks from old ones too.
+    pub restores: bool,
     /// The ids of the tasks from before the update: their failures do not count.
     pub known: &'a BTreeSet<String>,
     /// The start, by the engine's clock, of an update that another process posted: failures of older tasks
@@ -95,7 +97,7 @@ impl ServiceObservation<'_> {
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {
                 let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
-                policy.rollback_delay.saturating_mul(slots)
+                policy.rollback.delay.saturating_mul(slots)
             }
             // The engine looks at a failure in the last batch only after the delay.
             Some(UpdateState::Updating) if self.failure().is_some() => policy.delay,
@@ -175,7 +177,22 @@ impl ServiceObservation<'_> {
         }
         let number =
             |force: &Option<serde_json::Value>| force.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
-        task.image == self.target && number(&task.places.force.value) == number(&self.service.places.force.value)
+        task.image == self.target
+            && number(&task.places.force.value) == number(&self.service.places.force.value)
+            && (!self.restores || self.has_template(task))
+    }
+
+    /// Returns whether a task has the service's template, or stays although it has not: the engine keeps a task that differs
+    /// only in its placement while its node still fits.
+    fn has_template(&self, task: &Task) -> bool {
+        let beside_placement = |part: &&SpecPart| !part.key.path.starts_with(PLACEMENT);
+        let is_only_placed_otherwise = || {
+            let (own, wanted) = (task.parts.as_ref()?, &self.service.compared.as_ref()?.present.template);
+            let is_same = own.parts.iter().filter(beside_placement).eq(wanted.parts.iter().filter(beside_placement));
+            let fits = !candidates(self.service, std::iter::once(self.node(task)?)).is_empty();
+            Some(is_same && own.parts != wanted.parts && fits)
+        };
+        task.rest.as_deref() == Some(&self.service.template) || is_only_placed_otherwise() == Some(true)
     }
 
     /// Returns whether a task of the target is on its way to running.

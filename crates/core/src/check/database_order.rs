@@ -17,7 +17,7 @@ pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Opt
             format!("{data}, and its update order is start-first: two servers would run on one data directory"),
             "`U` (`--stop-first`) makes this plan stop the old server first".to_owned(),
         )
-    } else if policy.rolls_back_start_first && policy.on_failure == FailureAction::Rollback {
+    } else if policy.rollback.start_first && policy.on_failure == FailureAction::Rollback {
         (
             Severity::Warning,
             format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it"),

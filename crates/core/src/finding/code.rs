@@ -321,14 +321,34 @@ codes! {
         "nothing to do: no earlier image is known to have run well in shop_api";
         "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";
-    OtherEdit = "other-edit", "warning":
-        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. pinnace changes images only, so new tasks would have that edit too.";
+    OtherEdit = "other-edit", "warning; info if the edit came after the image that is rolled back":
+        "The service's task template differs in more than the image from the last one that ran well, and no task has run well with it; or from the one with which the target of a rollback ran. The plan does not undo that edit, so new tasks would have it too, and its write makes the engine drop the previous spec.";
         "environment (DB_URL) changed, and no task is known to have run well since; this plan does not undo that, and may cost the only running task";
-        "Undo that edit. `docker service rollback` does it as long as no other update has followed.";
+        "Roll back the whole revision first (`R`, `pinnace rollback`), as long as the engine has a copy of it.";
         "observed on Docker Engine 28.5.2: each update overwrites the previous spec";
+    PartMissing = "part-missing", "warning; error if nothing is left to restore, or if you name a part that does not differ":
+        "A part of the earlier revision names a secret, a config or a network that was removed. The plan restores the rest.";
+        "secret.db_pw cannot be restored: the secret db_pw_v2 was removed";
+        "Create it again and deploy it: a new one with the same name does not take its place by itself.";
+        "the engine refuses a spec that names a removed id";
+    NewCombination = "new-combination", "warning":
+        "You took some parts of an earlier revision and left others out, and the service is not known to have run that way.";
+        "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
+        "Take every part (`--with all`), or make sure that they work together.";
+        "the engine's tasks";
+    DatabaseMounts = "database-mounts", "warning":
+        "A rollback gives a database an earlier mount. Its server may then start on older data, or on none.";
+        "it is a database, and this restores the mount /data (pg_new → pg_old): it may start on other data";
+        "Make sure where the newest data is, or leave the mount out (`--without mounts`).";
+        "pinnace's rollbacks";
+    SameDeploy = "same-deploy", "info":
+        "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone.";
+        "likely the same deploy also changed api, web; they run, and stay";
+        "Add them with `A` or `--whole-deploy` if they need the version of the others.";
+        "the times of the engine's last updates";
     NotTheImage = "not-the-image", "warning":
-        "A rollback would replace tasks that run well with the same image and template as those that fail or are missing.";
-        "1.1.0 runs well in 1 task, so the image may not be the cause; this plan replaces it too";
+        "A rollback would replace tasks that run well with the same image and template as those that fail or are missing; or undo an edit after which the service ran well.";
+        "1.1.0 runs well in 1 task, so that may not be the cause; this plan replaces it too";
         "Find the cause first: a node, or something that the service needs at its start.";
         "the engine's tasks";
     FailedHere = "failed-here", "warning":

@@ -96,7 +96,7 @@ impl Finding {
 
     /// Returns whether a plan shows it above its services: it questions the plan as a whole.
     pub fn leads(&self) -> bool {
-        self.is(Code::OtherEdit) || self.is(Code::NotTheImage)
+        self.severity != Severity::Info && (self.is(Code::OtherEdit) || self.is(Code::NotTheImage))
     }
 }
 

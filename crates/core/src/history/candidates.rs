@@ -117,6 +117,7 @@ pub(super) fn replaced_targets(world: &World, group: &GroupKey, service: &Servic
         source: trace.source,
         undoes: None,
         at: trace.until,
+        revision: None,
     };
     traces.into_iter().map(target).collect()
 }

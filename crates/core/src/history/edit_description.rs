@@ -1,8 +1,10 @@
 //! The words for what other clients did to services, for verbs and screens.
 
 use crate::journal::ServiceAction;
+use crate::name_list::join_names;
 use crate::plan::counted_replicas;
-use crate::swarm::{FORCE, REPLICAS, SpecDifference};
+use crate::sanitize::clean;
+use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SpecDifference, SpecPart};
 
 /// The most names of variables or labels in a line.
 const MOST_NAMES: usize = 4;
@@ -52,6 +54,45 @@ pub fn describe_edits(edits: &[SpecDifference]) -> String {
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }
 
+/// Returns the word for a field of a spec.
+pub(crate) fn field_word(path: &str) -> &str {
+    let known = PARTS.iter().find(|(known, _)| *known == path).map(|(_, word)| *word);
+    known.unwrap_or_else(|| path.rsplit('/').next().unwrap_or_default())
+}
+
+/// Returns the word for a part, and its name: `environment` and `DB_URL`, `secret` and `db_pw_v2 → v3`.
+pub(crate) fn part_words(part: &PartDifference<'_>) -> (String, String) {
+    let PartKey { path, name } = part.key;
+    let word = field_word(path);
+    let word = if name.is_empty() { word } else { word.strip_suffix('s').unwrap_or(word) };
+    let names = [part.from, part.to].map(|side| side.and_then(SpecPart::referred_name));
+    let name = match names {
+        [Some(from), Some(to)] if from != to && path == MOUNTS => format!("{name} ({from} → {to})"),
+        _ if path == MOUNTS => name.clone(),
+        [Some(from), Some(to)] if from != to => format!("{from} → {}", own_end(from, to)),
+        [Some(one), _] | [None, Some(one)] => one.to_owned(),
+        [None, None] => name.clone(),
+    };
+    (clean(word), name)
+}
+
+/// Returns a name without the words at its start that another one has too: `v3` of `db_pw_v3`, beside `db_pw_v2`.
+fn own_end<'a>(other: &str, name: &'a str) -> &'a str {
+    let ends = name.match_indices(['_', '-', '.']).map(|(at, _)| at + 1);
+    let shared = ends.take_while(|end| *end < name.len() && other.starts_with(&name[..*end])).last();
+    &name[shared.unwrap_or(0)..]
+}
+
+/// Joins the words and names of parts: `environment DB_URL, MODE · secret db_pw_v2 → v3`.
+pub(crate) fn join_parts<'a>(parts: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let parts: Vec<(&str, &str)> = parts.into_iter().collect();
+    let field = |same: &[(&str, &str)]| {
+        let names: Vec<&str> = same.iter().map(|(_, name)| *name).filter(|name| !name.is_empty()).collect();
+        format!("{} {}", same[0].0, join_names(&names, MOST_NAMES)).trim_end().to_owned()
+    };
+    parts.chunk_by(|one, other| one.0 == other.0).map(field).collect::<Vec<_>>().join(" · ")
+}
+
 /// Describes an edit with so many names at most.
 pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
     if let Some((before, after)) = edit.before.zip(edit.after) {
@@ -60,8 +101,7 @@ pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
     if edit.path == FORCE {
         return "new tasks ordered".to_owned();
     }
-    let known = PARTS.iter().find(|(path, _)| *path == edit.path).map(|(_, word)| *word);
-    let part = known.unwrap_or_else(|| edit.path.rsplit('/').next().unwrap_or_default());
+    let part = field_word(&edit.path);
     match edit.names.as_slice() {
         [] => part.to_owned(),
         names if names.len() <= most => format!("{part} ({})", names.join(", ")),

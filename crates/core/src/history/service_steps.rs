@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+use super::revisions::Revision;
 use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState};
 use crate::pins::PinScope;
@@ -76,6 +77,15 @@ pub struct RollbackTarget {
     pub undoes: Option<ChangeId>,
     /// The time at which the service last had the image, if known.
     pub at: Option<Time>,
+    /// The revision that is restored as a whole; `None` if only the image is.
+    pub revision: Option<Box<Revision>>,
+}
+
+impl From<&Revision> for RollbackTarget {
+    fn from(revision: &Revision) -> Self {
+        let Revision { places, source, last, .. } = revision.clone();
+        Self { places, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
+    }
 }
 
 /// The observer of the events in this machine's log.

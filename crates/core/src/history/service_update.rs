@@ -290,7 +290,9 @@ fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
 fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     match step.replicas().filter(|_| part.path == REPLICAS) {
         Some(Replicas { from, to }) => part.after == Some(to) || (goes_back && part.after == Some(from)),
-        None => edits_path(step, &part.path),
+        None => {
+            edits_path(step, &part.path) || step.image().is_some_and(|image| image.may_write(&part.path, goes_back))
+        }
     }
 }
 

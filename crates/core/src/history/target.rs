@@ -1,12 +1,16 @@
 //! The default rollback target of a service, and its source.
 //!
-//! The target is the image that ran immediately before the current one. The journal's newest change names it
+//! The target of a failing service is the last revision that worked, as a whole.
+//!
+//! That of any other is the image that ran immediately before the current one. The journal's newest change names it
 //! only while the service still runs the result of that change, and no other client deployed since. Otherwise the engine's
 //! previous spec names it, then the list of the service's earlier images. Only an image that is proven to have run, and that
 //! did not fail afterwards, is chosen automatically.
 
 use std::collections::BTreeSet;
 
+use super::evidence::RunVerdict;
+use super::revisions::{is_failing, last_good, revisions};
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, RollbackTarget, undone, unit_of};
@@ -14,8 +18,10 @@ use crate::history::{ImageEvidence, evidence};
 use crate::id::ChangeId;
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
+use crate::plan::Restore;
 use crate::plan::{PlanKind, Step};
 use crate::registry::{FactQuery, Facts};
+use crate::swarm::EditableFields;
 use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
@@ -23,6 +29,15 @@ use crate::world::World;
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
     pub(crate) fn describe(&self, past: &ImageEvidence) -> String {
+        if let Some(revision) = self.revision.as_ref().filter(|_| self.undoes.is_none()) {
+            let fared = match revision.verdict {
+                RunVerdict::Ran if past.is_good() => past.describe(),
+                RunVerdict::Ran => "ran here".to_owned(),
+                RunVerdict::FailedHere => "failed here".to_owned(),
+                RunVerdict::NotKnown => "not known to have run here".to_owned(),
+            };
+            return format!("{fared}; {}", self.source.describe());
+        }
         if let Some(change) = &self.undoes {
             return format!("{}; the image before change {}", past.describe(), short_id(change));
         }
@@ -109,6 +124,43 @@ impl KnownBuilds<'_> {
 
 /// Finds the default rollback target of a service.
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
+    let by_image = image_way_back(world, facts, group, service);
+    if matches!(by_image, TargetSearch::Needs(_)) || !world.is_unsettled(service) {
+        return by_image;
+    }
+    if !world.knows_history(&service.id) {
+        return TargetSearch::Needs(BTreeSet::from([FactQuery::Tasks(service.id.clone())]));
+    }
+    let all = revisions(world, group, service);
+    let present = all.first().filter(|present| is_failing(world, service, present));
+    let Some((present, good)) = present.zip(last_good(&all)) else { return by_image };
+    let image = &good.places.image;
+    let is_usable = || {
+        let past = evidence(world, group, service, image);
+        !past.has_failed() && !past.was_missing && !KnownBuilds { world, facts, group }.are_same(image, service.image())
+    };
+    let whole = RollbackTarget::from(good);
+    match by_image {
+        // Without running tasks to keep, the journal's target is as good, and says which pins go with it.
+        TargetSearch::Found(way) if same(&way.places.image, image) => {
+            let is_enough = !present.has_other_parts(good) && good.running == 0;
+            let places = EditableFields { update: way.places.update.clone(), ..whole.places };
+            TargetSearch::Found(if is_enough {
+                way
+            } else {
+                Box::new(RollbackTarget { places, revision: whole.revision, ..*way })
+            })
+        }
+        _ if present.has_other_parts(good) => TargetSearch::Found(Box::new(whole)),
+        TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable() => {
+            TargetSearch::Found(Box::new(whole))
+        }
+        other => other,
+    }
+}
+
+/// Finds the image that a service ran before its present one.
+pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
     let want = |want| TargetSearch::Needs(BTreeSet::from([want]));
     if !world.knows_journal() {
         return want(FactQuery::Journal);
@@ -130,6 +182,7 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
             source: CandidateSource::EnginePrevious,
             undoes: None,
             at: last_use(world, group, service, &previous.image),
+            revision: None,
         }));
     }
     // What a console saw running may prove what the tasks do not.
@@ -169,6 +222,10 @@ pub(crate) fn journal_way(
         if step.to.image != now.image || deployed > began(entry) {
             return Ok(None);
         }
+        let is_restored = |restore: &Restore| !step.undoes_rollback && world.has_parts(service, &restore.to.copy);
+        if state == StepState::Done && step.restore().is_some_and(is_restored) {
+            return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
+        }
         if builds.are_same(&step.from.image, &step.to.image) {
             // A redeploy with the same image, or the digest of its tag: the tag alone does not lead back to another build.
             now = undone(&now, &step.edits, &step.from.image);
@@ -192,6 +249,7 @@ pub(crate) fn journal_way(
             source: CandidateSource::Change(entry.slot.change.clone()),
             undoes: Some(entry.slot.change.clone()),
             at: last_use(world, group, service, &step.from.image),
+            revision: None,
         }))));
     }
     Ok(None)

@@ -10,6 +10,7 @@ mod group_history;
 pub mod local_log;
 mod prune;
 mod slot;
+mod temporary_policy;
 mod watched_time;
 
 pub use audit::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
@@ -24,6 +25,7 @@ pub use slot::operator_name;
 pub use slot::{ChangeSlot, SlotContent, slot_name};
 pub use slot::{OperatorCommandEntry, TAKEOVER};
 pub use slot::{STILL, SlotIdleTimer};
+pub use temporary_policy::TemporaryPolicy;
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
 use serde::{Deserialize, Serialize};
@@ -32,9 +34,11 @@ use crate::swarm::hex;
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
 pub(crate) const FIRST_VERSION: u32 = 1;
+/// The version with tagged steps, restored revisions and temporary policies.
+pub(crate) const TAGGED_VERSION: u32 = 3;
 /// The common prefix of the names of all journal configs.
 pub const PREFIX: &str = "pinnace.";
 /// The prefix of a record's config name.

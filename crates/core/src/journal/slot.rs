@@ -71,6 +71,8 @@ impl SlotContent {
     /// Returns the labels of the config, as they are stored.
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
+        // An older program would end the change and leave the policy in the spec.
+        let v = if labels.contains_key(super::temporary_policy::LABEL) { v.max(super::TAGGED_VERSION) } else { v };
         let steps: String = self.units.iter().map(|step| step.letter()).collect();
         let pairs = [
             (LABEL_V, v.to_string()),

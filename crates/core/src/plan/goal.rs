@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::NodeAction;
+use crate::history::is_revision_id;
 use crate::id::{ChangeId, NodeId};
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
@@ -128,13 +129,16 @@ pub enum RollbackChoice {
     Change(ChangeId),
     /// An image of a service's history, or a tag of its repository, given as reference, tag or digest.
     Image(String),
+    /// A revision of which the engine has a copy, by its id.
+    Revision(String),
 }
 
 impl RollbackChoice {
-    /// Parses an operator's input: the id of a change in this history, otherwise an image.
+    /// Parses an operator's input: the id of a change in this history or of a revision, otherwise an image.
     pub fn read(text: &str, history: &GroupHistory) -> Self {
         match history.find(text) {
             Some(entry) => Self::Change(entry.slot.change.clone()),
+            None if is_revision_id(text) => Self::Revision(text.to_owned()),
             None => Self::Image(text.to_owned()),
         }
     }

@@ -4,6 +4,8 @@
 //! [`FactQuery`](crate::registry::FactQuery)s; a draft with wants cannot be applied.
 
 mod concurrent_changes;
+mod database_members;
+mod duration;
 mod edits;
 mod freshness;
 mod goal;
@@ -20,11 +22,12 @@ pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
-pub use options::{CredentialPolicy, PlanOptions, UpdateOrderOption, needs_stop_first};
+pub use options::{CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, needs_stop_first};
 pub use planner::GUESSES;
 pub use planner::{PlanDraft, plan};
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::image::judge::assess_image;
+pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep};
 pub(crate) use steps::node::drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use steps::node::judge::{NodeObservation, assess_node};
@@ -32,9 +35,11 @@ pub(crate) use steps::node::manager_votes::ManagerVotes;
 pub use steps::node::planning::{REJOIN, removal_obstacle};
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub use steps::node::{NodeAction, NodeStep};
+pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::scale::judge::assess_scale;
 pub use steps::scale::planning::forbids_scaling;
 pub use steps::scale::{Replicas, ScaleStep, counted as counted_replicas};
+pub use steps::unknown::UnknownStep;
 pub use steps::{
     CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction, StepKind,
     StepService, Target, TaskImpact, TaskWords, UnknownKeys, Values,

@@ -8,7 +8,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::steps::image::ImageStep;
-use super::steps::{Inverse, Step, StepAction, Target, UnknownKeys};
+use super::steps::{Inverse, Step, StepAction, StepKind, Target, UnknownKeys};
 use super::stored::Unit;
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::id::{ChangeId, ServiceId};
@@ -63,7 +63,7 @@ impl PlanKind {
 /// A complete description of a change: applying it makes no further decision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// The format version that the plan needs, from [`PlanKind::format`].
+    /// The format version that the plan needs, from [`PlanKind::format`] and its steps.
     pub v: u32,
     /// A hash over everything that decides what is done: equal inputs give an equal id.
     pub id: String,
@@ -111,6 +111,11 @@ impl Plan {
     /// Returns the steps that post an update, with their index in the plan.
     pub fn active(&self) -> impl Iterator<Item = (usize, &Step)> {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
+    }
+
+    /// Returns whether a step is of a kind that only a newer pinnace knows.
+    pub fn has_unknown_step(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.kind, StepKind::Unknown(_)))
     }
 
     /// Returns whether the plan has a finding with this code about a service.

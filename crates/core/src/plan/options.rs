@@ -26,6 +26,38 @@ pub struct PlanOptions {
     /// checksum covers the options.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
+    /// Left out unless one is set, for the same reason.
+    #[serde(skip_serializing_if = "RollbackOptions::is_default")]
+    pub rollback: RollbackOptions,
+}
+
+/// The operator's options for a rollback.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RollbackOptions {
+    /// Set to restore only the image, also of a failing service.
+    pub image_only: bool,
+    /// Set to replace all tasks of a service together, unless it is a database.
+    pub all_at_once: bool,
+    /// Set to add the healthy services that changed in the same deploy as the failing ones.
+    pub whole_deploy: bool,
+    /// The parts that are taken or left out against the default; a later one wins.
+    pub parts: Vec<PartChoice>,
+}
+
+impl RollbackOptions {
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The operator's word on parts of a rollback.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartChoice {
+    /// A part (`environment.DB_URL`, `DB_URL`, `image`), all of a field (`secrets`) or `all`; after `SERVICE:`, in that service only.
+    pub name: String,
+    #[serde(rename = "taken")]
+    pub is_taken: bool,
 }
 
 /// The rule for the source of registry credentials.

@@ -1,21 +1,22 @@
 //! The planner's entry point: from a goal to a draft of a plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::concurrent_changes::{Interference, may_touch, touched_services};
+use super::duration::estimate;
 use super::{ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::{data_step, removed_secrets};
 use crate::finding::{Code, Finding, Guess, Severity, gathered};
 use crate::history::{evidence, failed_here};
+use crate::id::ServiceId;
 use crate::image::{ImageRef, same};
-use crate::journal::RECORD_LIMIT;
-use crate::name_list::join_names;
+use crate::journal::{RECORD_LIMIT, TAGGED_VERSION};
 use crate::pins::{PinDoc, PinScope, effective};
-use crate::plan::ImageRecord;
+use crate::plan::{ImageRecord, ImageStep};
 use crate::registry::{FactQuery, Facts};
 use crate::sanitize::clean;
-use crate::swarm::{Database, GroupKey, GroupKind, HealthCheck, MemberRole, ROLE, Service};
+use crate::swarm::{Database, GroupKey, GroupKind, Service};
 use crate::time::Time;
 use crate::world::World;
 use crate::{check, pins};
@@ -31,8 +32,6 @@ pub struct PlanDraft {
     /// The look-ups that must be answered before the plan can be applied.
     pub wants: BTreeSet<FactQuery>,
 }
-
-impl PlanDraft {}
 
 impl Plan {
     /// Returns whether the plan changes neither a service nor the pins.
@@ -77,6 +76,10 @@ pub(super) struct Planner<'a> {
     pub(super) wants: BTreeSet<FactQuery>,
     pub(super) pins_before: Option<String>,
     pub(super) pins_after: Option<String>,
+    /// The services that a rollback gives another template or pace, as they are then.
+    pub(super) projected: BTreeMap<ServiceId, Service>,
+    /// The names in the operator's choice of parts that were found.
+    pub(super) used_choices: BTreeSet<String>,
 }
 
 impl<'a> Planner<'a> {
@@ -102,6 +105,8 @@ impl<'a> Planner<'a> {
             wants: BTreeSet::new(),
             pins_before: None,
             pins_after: None,
+            projected: BTreeMap::new(),
+            used_choices: BTreeSet::new(),
         };
         match world.journal_fault() {
             Some(fault) => {
@@ -216,6 +221,22 @@ impl<'a> Planner<'a> {
         ImageRecord { ran: past.is_good() && !past.in_sibling, failed }
     }
 
+    /// Returns a service with the template and the policy that its step goes by.
+    pub(super) fn subject(&self, id: &ServiceId) -> Option<&Service> {
+        self.projected.get(id).or_else(|| self.world.services.get(id))
+    }
+
+    /// Estimates the time of each step that is taken, and returns the oldest format that can hold them all.
+    fn complete_steps(&mut self) -> u32 {
+        let is_tagged = self.steps.iter().filter_map(Step::image).any(ImageStep::needs_format_3);
+        for at in 0..self.steps.len() {
+            let step = &self.steps[at];
+            let time = || estimate(step, step.service().and_then(|of| self.subject(of.id)), self.world).as_secs();
+            (self.steps[at].seconds, self.steps[at].is_tagged) = (step.action.is_active().then(time), is_tagged);
+        }
+        if is_tagged { TAGGED_VERSION } else { self.kind.format() }
+    }
+
     fn finish(mut self, now: Time) -> PlanDraft {
         self.order();
         self.busy();
@@ -245,7 +266,7 @@ impl<'a> Planner<'a> {
         }
         self.findings = gathered(std::mem::take(&mut self.findings));
         let mut plan = Plan {
-            v: self.kind.format(),
+            v: self.complete_steps(),
             id: String::new(),
             created: now,
             swarm: self.world.engine.swarm.clone(),
@@ -312,8 +333,9 @@ impl<'a> Planner<'a> {
         let pins = Self::doc(self.pins_after.as_ref());
         for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
             let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
-            let mut wants: Vec<_> = removed_secrets::queries(service).collect();
-            if let Some(missing) = removed_secrets::check(service, world, facts) {
+            let result = self.projected.get(&service.id).unwrap_or(service);
+            let mut wants: Vec<_> = removed_secrets::queries(result).collect();
+            if let Some(missing) = removed_secrets::check(result, world, facts) {
                 // No plan is the way out of this paused rollout.
                 self.findings.retain(|other| !other.is(Code::RolloutActive) || other.services != missing.services);
                 self.findings.push(missing);
@@ -408,110 +430,6 @@ impl Planner<'_> {
                 finding.hint = format!("{}; if you know better: `O` (`--allow {code}`)", finding.hint);
             }
         }
-    }
-}
-
-/// The most members that a finding names.
-const NAMED: usize = 4;
-
-impl<'a> Planner<'a> {
-    /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
-    /// operator ordered are moved to the front.
-    pub(crate) fn order(&mut self) {
-        let world = self.world;
-        let role = |unit: &Step| {
-            unit.service().and_then(|of| world.services.get(of.id)).map_or(MemberRole::Unknown, MemberRole::of)
-        };
-        if self.group.kind == GroupKind::Database {
-            self.steps
-                .sort_by_cached_key(|unit| (unit.member.clone(), role(unit), unit.hosts.clone(), unit.name.clone()));
-        } else {
-            // The members change places with each other; all other services keep theirs.
-            for places in self.databases(|_| true) {
-                let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
-                members.sort_by_key(role);
-                places.into_iter().zip(members).for_each(|(at, unit)| self.steps[at] = unit);
-            }
-        }
-        let order = &self.options.order;
-        if !order.is_empty() {
-            self.steps.sort_by_key(|unit| order.iter().position(|id| unit.is_on(id)).unwrap_or(order.len()));
-        }
-    }
-
-    /// Returns the places of the chosen steps for each database of which several are members.
-    fn databases(&self, is_chosen: impl Fn(&Step) -> bool) -> Vec<Vec<usize>> {
-        let mut all: Vec<(Database<'a>, Vec<usize>)> = Vec::new();
-        for (at, step) in self.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {
-            let Some(database) = self.service(step).and_then(Database::of) else { continue };
-            match all.iter_mut().find(|(first, _)| first.is_peer_of(&database)) {
-                Some((_, places)) => places.push(at),
-                None => all.push((database, vec![at])),
-            }
-        }
-        all.into_iter().map(|(_, places)| places).filter(|places| places.len() > 1).collect()
-    }
-
-    fn service(&self, step: &Step) -> Option<&'a Service> {
-        self.world.services.get(step.service()?.id)
-    }
-
-    /// Adds a finding if the plan restarts several members of a database.
-    pub(crate) fn note_members(&mut self) {
-        for places in self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0) {
-            let members: Vec<(&Step, &Service)> =
-                places.iter().map(|at| &self.steps[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
-            let found = match self.group.kind {
-                GroupKind::Database => self.unknown_primary(&members),
-                _ => self.unwatched_members(&members),
-            };
-            self.findings.extend(found);
-        }
-    }
-
-    /// Reports instances of a pgEdge database of which any has no role.
-    fn unknown_primary(&self, members: &[(&Step, &Service)]) -> Option<Finding> {
-        members.iter().find(|(_, service)| MemberRole::of(service) == MemberRole::Unknown)?;
-        let message = "the primary instance is not known";
-        let hint = format!(
-            "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"
-        );
-        Some(Finding::new(Severity::Info, Code::RolesUnknown, self.group.to_string(), message).hint(hint))
-    }
-
-    /// Warns that the members of a database in a stack restart without a look at their roles or their replication.
-    fn unwatched_members(&self, members: &[(&Step, &Service)]) -> Option<Finding> {
-        // What is down has nothing to lose by the order.
-        members.iter().find(|(_, service)| self.world.health(&service.id).is_none_or(|health| health.running > 0))?;
-        let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
-        let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);
-        let unknown = if has_labels {
-            "their roles are known from labels only, and their replication is unknown"
-        } else {
-            "their roles and their replication are unknown"
-        };
-        let checks: Vec<Option<bool>> = members.iter().map(|(step, one)| self.has_health_check(step, one)).collect();
-        let health = match checks.iter().filter(|check| **check == Some(false)).count() {
-            0 if checks.contains(&None) => "; no health check is known, so a member counts as up once it starts",
-            0 => "",
-            all if all == checks.len() => "; they have no health check, so a member counts as up once it starts",
-            _ => "; some have no health check, and count as up once they start",
-        };
-        let message = format!("they seem to be members of one database: {unknown}{health}");
-        let label = if has_labels { String::new() } else { format!("; the label `{ROLE}=primary` puts one last") };
-        let hint = format!("pause after each (`--step`; the console does), and go on once it has caught up{label}");
-        Some(Finding::new(Severity::Warning, Code::RolesUnknown, join_names(&names, NAMED), message).hint(hint))
-    }
-
-    /// Returns whether the new tasks of a step have a health check, of the spec or of the image; `None` if that is not known.
-    fn has_health_check(&self, step: &Step, service: &Service) -> Option<bool> {
-        if service.health_check != HealthCheck::Inherited {
-            return Some(service.health_check != HealthCheck::Disabled);
-        }
-        let to = &step.image()?.to;
-        let image = ImageRef::parse(&to.image).ok()?;
-        let info = self.facts.image_info(&image.by_digest(to.digest.as_ref()?)).known()?;
-        Some(info.config.health.first().is_some_and(|kind| kind != "NONE"))
     }
 }
 

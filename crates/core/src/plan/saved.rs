@@ -3,15 +3,16 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::RollbackChoice;
 use super::stored::Unit;
 use super::{Goal, PlanOptions, identity};
-use crate::journal::{FIRST_VERSION, VERSION, sorted_hash};
+use crate::journal::{FIRST_VERSION, TAGGED_VERSION, VERSION, sorted_hash};
 use crate::plan::Plan;
 
 /// A saved plan, with the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlan {
-    /// The format version, that of the plan.
+    /// The format version that the plan, its goal and its options need.
     pub v: u32,
     /// A SHA-256 over the other fields with sorted keys, to detect damage and edits.
     pub sum: String,
@@ -51,7 +52,11 @@ impl SavedPlanError {
 impl SavedPlan {
     /// Creates a saved plan with its checksum.
     pub fn new(goal: Goal, options: PlanOptions, plan: Plan) -> Self {
-        let mut saved = Self { v: plan.v, sum: String::new(), goal, options, plan };
+        // An older program would call a file with these damaged.
+        let is_newer =
+            !options.rollback.is_default() || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. });
+        let v = if is_newer { plan.v.max(TAGGED_VERSION) } else { plan.v };
+        let mut saved = Self { v, sum: String::new(), goal, options, plan };
         saved.sum = saved.checksum();
         saved
     }
@@ -86,6 +91,9 @@ impl SavedPlan {
             _ => return Err(SavedPlanError::NoPlan("the format version is missing".into())),
         }
         let saved = Self::deserialize(&value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;
+        if saved.plan.has_unknown_step() {
+            return Err(SavedPlanError::Newer(saved.v.into()));
+        }
         // A step keeps only the keys of its kind, so the checksum would miss an edit of the others.
         let stored = Vec::<Unit>::deserialize(&value["plan"]["units"]).ok();
         let is_as_stored = stored == Some(saved.plan.steps.iter().map(Unit::from).collect());

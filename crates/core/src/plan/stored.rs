@@ -1,14 +1,20 @@
-//! The stored form of a step in formats 1 and 2: one flat object with the keys of all kinds. The journal, saved plans, `--json`
-//! and the id of a plan all use it, and nothing else does.
+//! The stored form of a step: one flat object with the keys of all kinds. The journal, saved plans, `--json` and the id of a plan
+//! all use it, and nothing else does.
+//!
+//! In formats 1 and 2 the kind follows from the keys. Format 3 names it in `kind`; of a kind that a program does not know, it reads
+//! only what every row of a plan shows.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::edits::SpecEdit;
+use super::steps::image::pace::Pace;
 use super::steps::image::{CredentialOrigin, ImageStep};
 use super::steps::node::NodeStep;
 use super::steps::node::task_forecast::{TaskForecast, risks};
+use super::steps::revision::StepParts;
 use super::steps::scale::ScaleStep;
+use super::steps::unknown::UnknownStep;
 use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepAction, StepKind, TaskImpact, UnknownKeys};
 use crate::swarm::{REPLICAS, UntouchedHash};
 
@@ -35,6 +41,8 @@ impl UnitObject {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub(super) struct Unit {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    kind: Option<String>,
     /// For a node, `service` and `service_id` are its host name and id, and the images are empty.
     #[serde(default, skip_serializing_if = "UnitObject::is_service")]
     object: UnitObject,
@@ -71,18 +79,53 @@ pub(super) struct Unit {
     changes_data: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     tasks: Vec<TaskForecast>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    parts: Option<Box<StepParts>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pace: Option<Pace>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seconds: Option<u64>,
     #[serde(flatten)]
     extra: UnknownKeys,
+}
+
+/// The kinds of format 3 that this version knows.
+const KINDS: [&str; 4] = ["image", "revision", "scale", "node"];
+
+fn tag(kind: &StepKind) -> &str {
+    match kind {
+        StepKind::Image(image) if image.restore().is_some() => "revision",
+        StepKind::Image(_) => "image",
+        StepKind::Scale(_) => "scale",
+        StepKind::Node(_) => "node",
+        StepKind::Unknown(step) => &step.kind,
+    }
+}
+
+/// Reads a step of a kind that this version does not know. Unless it says otherwise, it counts as one that is taken.
+fn unknown(kind: &str, stored: UnknownKeys) -> Step {
+    let text = |key: &str| stored.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
+    let texts = |key: &str| stored.get(key).and_then(|list| Vec::deserialize(list).ok()).unwrap_or_default();
+    let action = stored.get("action").and_then(|word| StepAction::deserialize(word).ok()).unwrap_or(StepAction::Update);
+    let (name, member, hosts, reasons, notes) =
+        (text("service"), text("member"), text("node"), texts("reasons"), texts("notes"));
+    let member = if member.is_empty() { name.clone() } else { member };
+    let kind = StepKind::Unknown(UnknownStep { kind: kind.to_owned(), stored });
+    Step { member, hosts, reasons, notes, is_tagged: true, ..Step::new(&name, action, kind) }
 }
 
 impl Unit {
     /// Returns what decides what the step does, and nothing that only ages: its part of the plan's id.
     pub(super) fn identity(&self) -> Value {
         let Self { service_id, action, from, to, edits, rest, credentials, .. } = self;
-        match risks(&self.tasks) {
-            risks if risks.is_empty() => json!([service_id, action, from, to, edits, rest, credentials]),
-            risks => json!([service_id, action, from, to, edits, rest, credentials, risks]),
-        }
+        let common =
+            [json!(service_id), json!(action), json!(from), json!(to), json!(edits), json!(rest), json!(credentials)];
+        let risks = Some(risks(&self.tasks)).filter(|risks| !risks.is_empty()).map(|risks| json!(risks));
+        let restore =
+            self.parts.as_ref().and_then(|parts| parts.restore.as_ref()).map(|ends| json!([ends.from, ends.to]));
+        // Any other pace follows from the spec.
+        let all_at_once = self.pace.filter(|pace| pace.all_at_once).map(|_| json!("all-at-once"));
+        common.into_iter().chain(risks).chain(restore).chain(all_at_once).collect()
     }
 }
 
@@ -91,6 +134,7 @@ impl From<&Step> for Unit {
         let service = step.service();
         let fared = service.map(|service| service.fared).unwrap_or_default();
         let common = Self {
+            kind: step.is_tagged.then(|| tag(&step.kind).to_owned()),
             object: UnitObject::Service,
             service: step.name.clone(),
             service_id: step.target().id().unwrap_or_default().to_owned(),
@@ -113,6 +157,9 @@ impl From<&Step> for Unit {
             undoes_rollback: false,
             changes_data: false,
             tasks: Vec::new(),
+            parts: None,
+            pace: None,
+            seconds: step.seconds,
             extra: step.extra.clone(),
         };
         match &step.kind {
@@ -122,9 +169,11 @@ impl From<&Step> for Unit {
                 unchecked: image.unchecked.clone(),
                 undoes_rollback: image.undoes_rollback,
                 changes_data: image.changes_data,
+                parts: image.parts.clone(),
+                pace: image.pace,
                 ..common
             },
-            StepKind::Scale(_) => common,
+            StepKind::Scale(_) | StepKind::Unknown(_) => common,
             StepKind::Node(node) => Self { object: UnitObject::Node, tasks: node.tasks.clone(), ..common },
         }
     }
@@ -161,22 +210,38 @@ impl TryFrom<Unit> for Step {
                 unchecked: unit.unchecked,
                 undoes_rollback: unit.undoes_rollback,
                 changes_data: unit.changes_data,
+                parts: unit.parts,
+                pace: unit.pace,
             }),
         };
-        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, extra, .. } = unit;
-        Ok(Self { name, member, hosts, action, reasons, notes, effect, kind, extra })
+        if unit.kind.as_deref().is_some_and(|named| named != tag(&kind)) {
+            return Err("a unit has the keys of another kind than it names");
+        }
+        let is_tagged = unit.kind.is_some();
+        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
+        Ok(Self { name, member, hosts, action, reasons, notes, effect, kind, seconds, is_tagged, extra })
     }
 }
 
 impl Serialize for Step {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Unit::from(self).serialize(serializer)
+        match &self.kind {
+            StepKind::Unknown(step) => step.stored.serialize(serializer),
+            _ => Unit::from(self).serialize(serializer),
+        }
     }
 }
 
 impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Unit::deserialize(deserializer)?.try_into().map_err(serde::de::Error::custom)
+        let stored = UnknownKeys::deserialize(deserializer)?;
+        if let Some(kind) =
+            stored.get("kind").and_then(Value::as_str).filter(|kind| !KINDS.contains(kind)).map(str::to_owned)
+        {
+            return Ok(unknown(&kind, stored));
+        }
+        let unit = Unit::deserialize(Value::Object(stored)).map_err(serde::de::Error::custom)?;
+        unit.try_into().map_err(serde::de::Error::custom)
     }
 }
 

@@ -18,6 +18,9 @@ impl Plan {
             match step.image() {
                 None => format!("{from} → {to}"),
                 Some(_) if self.kind == PlanKind::Redeploy => format!("redeploy {to}"),
+                Some(image) if image.keeps_image() && !image.undoes_rollback && image.restored_parts().is_some() => {
+                    format!("rollback {}", image.restored_parts().unwrap_or_default())
+                }
                 Some(image) if image.undoes_rollback => format!("undo rollback, to {to}"),
                 Some(_) => format!("{} {to}", step.action.as_str()),
             }

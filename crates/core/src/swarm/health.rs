@@ -645,7 +645,7 @@ impl HealthInput<'_> {
         let old = self.wanted().filter(|task| !self.is_current(task) && !task.state.is_over()).count();
         let moved = self.tasks.iter().filter_map(|task| task.since).chain(update.started).max()?;
         let (policy, idle) = (&self.service.policy, self.now.since(moved));
-        let delay = if self.service.rollback().is_some() { policy.rollback_delay } else { policy.delay };
+        let delay = if self.service.rollback().is_some() { policy.rollback.delay } else { policy.delay };
         let is_late = idle >= delay + policy.monitor + self.stuck;
         (old > 0 && is_late).then(|| format!("the rollout has replaced no task for {}; {old} left", span(idle)))
     }

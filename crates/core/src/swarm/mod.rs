@@ -11,6 +11,7 @@ mod placement;
 mod servers;
 mod spec_difference;
 mod spec_names;
+mod spec_parts;
 mod task;
 mod tasks_ended_by_scaling;
 
@@ -40,8 +41,12 @@ pub use placement::{
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
-pub use spec_difference::{TemplatePart, TemplateParts};
 pub use spec_names::{NameList, SpecNames};
+pub use spec_parts::{
+    ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, SpecContent, SpecCopy,
+    SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
+};
+pub(crate) use spec_parts::{PartDifference, part_differences};
 pub use task::is_about_image;
 pub use task::share_slot;
 pub(crate) use task::tasks_by_slot;
@@ -135,8 +140,6 @@ pub struct UpdatePolicy {
     pub parallelism: u64,
     /// The delay between batches.
     pub delay: Duration,
-    /// The delay between the batches of a rollback by the engine (`RollbackConfig`).
-    pub rollback_delay: Duration,
     /// The action when a new task fails.
     pub on_failure: FailureAction,
     /// The period after its start in which the failure of a new task counts.
@@ -145,8 +148,7 @@ pub struct UpdatePolicy {
     pub max_failure_ratio: f64,
     /// Set for order `start-first`: the new task starts before the old one stops.
     pub start_first: bool,
-    /// Set if the engine's own rollback (`RollbackConfig`) has that order.
-    pub rolls_back_start_first: bool,
+    pub rollback: RollbackPolicy,
     /// Set when the spec has an `UpdateConfig`; otherwise all values are the engine's defaults.
     pub explicit: bool,
 }
@@ -157,14 +159,42 @@ impl Default for UpdatePolicy {
         Self {
             parallelism: 1,
             delay: Duration::ZERO,
-            rollback_delay: Duration::ZERO,
             on_failure: FailureAction::Pause,
             monitor: Duration::from_secs(5),
             max_failure_ratio: 0.0,
             start_first: false,
-            rolls_back_start_first: false,
+            rollback: RollbackPolicy::default(),
             explicit: false,
         }
+    }
+}
+
+/// The rollback policy of a service (`RollbackConfig`), with the engine's defaults filled in.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RollbackPolicy {
+    /// The number of tasks that are replaced at once; 0 means all.
+    pub parallelism: u64,
+    /// The delay between batches.
+    pub delay: Duration,
+    /// The action when a restored task fails: pause or continue.
+    pub on_failure: FailureAction,
+    /// The period after its start in which the failure of a restored task counts.
+    pub monitor: Duration,
+    pub start_first: bool,
+}
+
+impl Default for RollbackPolicy {
+    fn default() -> Self {
+        let monitor = Duration::from_secs(5);
+        Self { parallelism: 1, delay: Duration::ZERO, on_failure: FailureAction::Pause, monitor, start_first: false }
+    }
+}
+
+impl UpdatePolicy {
+    /// Returns the policy by which the engine replaces tasks during a rollback.
+    pub(crate) fn in_rollback(&self) -> Self {
+        let RollbackPolicy { parallelism, delay, on_failure, monitor, start_first } = self.rollback.clone();
+        Self { parallelism, delay, on_failure, monitor, start_first, ..self.clone() }
     }
 }
 
@@ -255,6 +285,9 @@ pub struct Service {
     pub previous_differs: Vec<SpecDifference>,
     /// The hash of the previous spec's task template, if that differs in more than its editable fields.
     pub previous_template: Option<UntouchedHash>,
+    /// The parts of both specs; `None` if they differ at most in the editable fields, the replicas and the policies. Most do,
+    /// and thousands are read for the first screen.
+    pub compared: Option<Box<ComparedSpecs>>,
     /// The placement rules of the previous spec, if they differ.
     pub previous_placement: Option<Box<PlacementRules>>,
     /// The mode, with the number of wanted tasks.
@@ -337,6 +370,23 @@ impl Service {
     pub fn is_rolled_back_by_engine(&self) -> bool {
         self.update.as_ref().is_some_and(|update| update.state == UpdateState::RollbackCompleted)
             && self.rollback() == Some(RollbackOrigin::Engine)
+    }
+
+    /// Describes a rollback that a client requested as the update that it is for that client: one by the rollback policy.
+    pub fn view_rollback_as_update(&mut self) {
+        let is_requested = self.rollback() == Some(RollbackOrigin::Client);
+        let Some(update) = self.update.as_mut().filter(|_| is_requested) else { return };
+        update.state = match update.state {
+            UpdateState::RollbackStarted => UpdateState::Updating,
+            UpdateState::RollbackPaused => UpdateState::Paused,
+            _ => UpdateState::Completed,
+        };
+        self.policy = self.policy.in_rollback();
+    }
+
+    /// Returns when its last update began; without a rollout, when the engine last wrote it.
+    pub(crate) fn last_update(&self) -> Option<Time> {
+        self.update.as_ref().and_then(|update| update.started).or(self.updated)
     }
 
     /// Returns the origin of the rollback that the engine reports; `None` if its last rollout is none. After a rollback of its

@@ -1,6 +1,7 @@
 //! Failures that came with an edit of more than the image, such as a wrong variable. No image is to blame for them, and no
 //! other image ends them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::World;
@@ -10,7 +11,8 @@ use crate::image::same;
 use crate::journal::StepState;
 use crate::plan::PlacedImageStep;
 use crate::swarm::{
-    GroupKey, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, SpecDifference, Task, TaskState, TemplateParts,
+    GroupKey, HealthState, LONG_RUN, PartsHash, RestartCondition, SETTLED, Service, SpecCopy, SpecDifference, Task,
+    TaskState, TemplateParts,
 };
 use crate::time::Time;
 
@@ -19,8 +21,6 @@ use crate::time::Time;
 pub struct OtherEdit {
     /// The edited parts; empty if the engine has forgotten the template before.
     pub(crate) parts: Vec<SpecDifference>,
-    /// Set if `docker service rollback` goes back to a spec without the edit that is not known to fail.
-    pub(crate) docker_undoes: bool,
 }
 
 /// The tasks of a service that have one template, whatever their images.
@@ -37,7 +37,8 @@ fn by_template<'a>(service: &Service, tasks: &'a [Task], now: Time) -> Vec<Templ
     for task in tasks {
         // Comparing the hashes is quicker, and most tasks have the same.
         let is_its = |runs: &&mut TemplateRuns<'a>| {
-            runs.tasks.first().is_some_and(|first| first.rest == task.rest) || runs.parts == task.parts.as_deref()
+            runs.tasks.first().is_some_and(|first| first.rest == task.rest)
+                || runs.parts.map(|all| &all.parts) == task.parts.as_ref().map(|all| &all.parts)
         };
         match all.iter_mut().find(is_its) {
             Some(runs) => runs.tasks.push(task),
@@ -87,11 +88,37 @@ impl TemplateRuns<'_> {
 }
 
 impl World {
+    /// Returns whether a service should have running tasks, and not all of them are known to stay up.
+    pub(crate) fn is_unsettled(&self, service: &Service) -> bool {
+        self.health(&service.id).is_some_and(|health| match health.state {
+            HealthState::Ok => health.restarted.is_some(),
+            HealthState::Finished | HealthState::Stopped | HealthState::Unknown => false,
+            _ => true,
+        })
+    }
+
+    /// Returns the tasks, among those of one template, that run well or did.
+    pub(crate) fn good_tasks<'a>(&self, service: &Service, tasks: &[&'a Task]) -> Vec<&'a Task> {
+        good(service, tasks, self.heard.unwrap_or_default())
+    }
+
+    /// Returns the parts of a service's template; `None` unless its last update edited them, or one of its tasks has them.
+    pub(crate) fn template<'a>(&'a self, service: &'a Service) -> Option<&'a Arc<TemplateParts>> {
+        let of_task = || self.tasks(&service.id).iter().find(|task| task.rest.as_deref() == Some(&service.template));
+        service.compared.as_ref().map(|specs| &specs.present.template).or_else(|| of_task()?.parts.as_ref())
+    }
+
+    /// Returns whether a service is known to have this template now, and these ports and labels as far as they matter.
+    pub fn has_parts(&self, service: &Service, copy: &SpecCopy) -> bool {
+        let outer = service.compared.as_ref().map(|specs| PartsHash::of(&specs.present.outer.parts));
+        let has_template = copy.text.as_ref() == Some(&service.template)
+            || self.template(service).is_some_and(|template| PartsHash::of(&template.parts) == copy.template);
+        has_template && (copy.outer.is_none() || outer.is_none() || copy.outer == outer)
+    }
+
     /// Returns the edit, besides that of the image, after which a service has not run well; `None` for a service that is well.
     pub fn other_edit(&self, service: &Service) -> Option<OtherEdit> {
-        let health = self.health(&service.id)?;
-        let is_quiet = health.state == HealthState::Ok && health.restarted.is_none();
-        if is_quiet || matches!(health.state, HealthState::Finished | HealthState::Stopped | HealthState::Unknown) {
+        if !self.is_unsettled(service) {
             return None;
         }
         let all = by_template(service, self.tasks(&service.id), self.heard.unwrap_or_default());
@@ -109,7 +136,7 @@ impl World {
         if parts.is_empty() && !self.has_warned_of_edit(service) {
             return None;
         }
-        Some(OtherEdit { parts, docker_undoes: is_previous_spec_good(service, &all) })
+        Some(OtherEdit { parts })
     }
 
     /// Returns the edit of a service's template since an earlier image ran; `None` if that image has run with the present
@@ -128,8 +155,7 @@ impl World {
             None if is_previous => previous_edits(service),
             None => return None,
         };
-        let docker_undoes = is_previous && is_previous_spec_good(service, &all);
-        (!parts.is_empty()).then_some(OtherEdit { parts, docker_undoes })
+        (!parts.is_empty()).then_some(OtherEdit { parts })
     }
 
     /// Counts the tasks that run well with the present image and template of a service.
@@ -186,17 +212,6 @@ impl World {
 /// Returns the parts of the task template that the last update changed.
 fn previous_edits(service: &Service) -> Vec<SpecDifference> {
     service.previous_differs.iter().filter(|part| part.is_in_template()).cloned().collect()
-}
-
-/// Returns whether the engine's previous spec has another template, and ran well, or at least is not known to have failed.
-fn is_previous_spec_good(service: &Service, all: &[TemplateRuns<'_>]) -> bool {
-    let (Some(template), Some(previous)) = (&service.previous_template, &service.previous) else { return false };
-    let is_of_it = |task: &&Task| task.rest.as_deref() == Some(template) && task.image == previous.image;
-    let tasks = || all.iter().flat_map(|runs| runs.tasks.iter().copied());
-    let earlier = all.iter().filter(|runs| !runs.is_present(service));
-    let good: Vec<&Task> = earlier.flat_map(|runs| runs.good.iter().copied()).collect();
-    let its: Vec<&Task> = tasks().filter(is_of_it).collect();
-    good.iter().any(is_of_it) || (!its.iter().any(|task| task.failed()) && (!its.is_empty() || good.is_empty()))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{ApiList, Removal, World};
 use crate::id::ServiceId;
-use crate::swarm::{GroupKey, Service, Task, TaskState, member_of};
+use crate::swarm::{GroupKey, Health, HealthState, SETTLED, Service, Task, TaskState, member_of};
 use crate::time::Time;
 
 impl World {
@@ -69,6 +69,11 @@ impl World {
                 self.memory.remember_replaced(&id, old.image(), until);
             }
         }
+        if (old.image(), &old.template) != (service.image(), &service.template)
+            && let Some(was_well) = self.health.get(&id).and_then(|health| verdict(health, now))
+        {
+            self.memory.remember_revision(old, was_well);
+        }
         let place = |service: &Service| (GroupKey::of(service), member_of(service), service.name.clone());
         let (before, after) = (place(old), place(&service));
         self.groups_are_old |= before != after;
@@ -102,6 +107,16 @@ impl World {
         self.memory.forget(id);
         self.crashes.forget(id);
         self.health.remove(id);
+    }
+}
+
+/// Returns whether a service runs well or fails by its own fault; `None` if its health shows neither.
+fn verdict(health: &Health, now: Time) -> Option<bool> {
+    let has_settled = health.since.is_some_and(|since| now.since(since) >= SETTLED) && health.restarted.is_none();
+    match health.state {
+        HealthState::Ok if has_settled && health.running > 0 => Some(true),
+        HealthState::Failing | HealthState::CrashLoop | HealthState::Paused => Some(false),
+        _ => None,
     }
 }
 

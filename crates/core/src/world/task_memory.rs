@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::id::{NodeId, ServiceId};
 use crate::image::{digest_of, same};
-use crate::swarm::{LONG_RUN, SETTLED, Task, TaskState};
+use crate::swarm::{LONG_RUN, SETTLED, Service, Task, TaskState, UntouchedHash};
 use crate::time::Time;
 
 /// The runs and failures that were seen, by service id and image, and the nodes that had an image.
@@ -18,6 +18,8 @@ pub(crate) struct TaskMemory {
     failures: BTreeMap<ServiceId, BTreeMap<String, Time>>,
     /// When the spec of a service was last known to have an image that it has no more.
     replaced: BTreeMap<ServiceId, BTreeMap<String, Time>>,
+    /// How the revisions of a service stood when they were seen being replaced, the oldest first.
+    revisions: BTreeMap<ServiceId, Vec<ReplacedRevision>>,
     /// By digest and node id: when a container of the image was seen last.
     nodes: BTreeMap<String, BTreeMap<NodeId, Time>>,
     /// By node id: when the newest task that came there was created.
@@ -26,6 +28,18 @@ pub(crate) struct TaskMemory {
     starting: BTreeMap<ServiceId, (String, Time)>,
     /// By service id: how long the newest of these tasks that runs now took to start.
     starts: BTreeMap<ServiceId, Duration>,
+}
+
+/// The most replaced revisions that are remembered of a service.
+const REVISIONS: usize = 8;
+
+/// A revision that another one replaced.
+#[derive(Clone, Debug)]
+struct ReplacedRevision {
+    template: UntouchedHash,
+    image: String,
+    /// Set if it ran well, and unset if it failed.
+    was_well: bool,
 }
 
 /// Changes the value of a key, which begins with its default. Thousands of tasks have keys that are known already: those are
@@ -111,11 +125,25 @@ impl TaskMemory {
         self.replaced.entry(service.to_owned()).or_default().insert(image.to_owned(), until);
     }
 
+    /// Takes in whether a service ran well or failed with the spec that an update has just replaced.
+    pub(super) fn remember_revision(&mut self, old: &Service, was_well: bool) {
+        let known = self.revisions.entry(old.id.clone()).or_default();
+        known.push(ReplacedRevision { template: old.template.clone(), image: old.image().to_owned(), was_well });
+        known.drain(..known.len().saturating_sub(REVISIONS));
+    }
+
+    /// Returns whether a service ran well with a template and an image when that was last seen being replaced.
+    pub(crate) fn was_well(&self, service: &ServiceId, template: &UntouchedHash, image: &str) -> Option<bool> {
+        let is_it = |one: &&ReplacedRevision| one.template == *template && same(&one.image, image);
+        self.revisions.get(service)?.iter().rfind(is_it).map(|one| one.was_well)
+    }
+
     /// Forgets a service that no longer exists; what its nodes had stays.
     pub(super) fn forget(&mut self, service: &ServiceId) {
         self.runs.remove(service);
         self.failures.remove(service);
         self.replaced.remove(service);
+        self.revisions.remove(service);
         self.starting.remove(service);
         self.starts.remove(service);
     }

@@ -11,19 +11,21 @@ mod placement_inputs;
 mod task_decoder;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-use super::spec_fields;
+use super::{spec_fields, spec_parts};
 use pinnace_core::image::Platform;
 use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
-    Availability, FailureAction, HealthCheck, Node, NodeState, PlacementRules, REPLICAS, RestartCondition, Role,
-    Service, ServiceMode, SpecDifference, SpecNames, UpdatePolicy, UpdateState, UpdateStatus, WritableMount,
+    Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
+    REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent, SpecDifference, SpecNames,
+    TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
 use pinnace_core::time::Time;
 
@@ -125,7 +127,7 @@ pub(super) struct ServiceJson<'a> {
     #[serde(borrow, rename = "Spec")]
     pub(super) spec: &'a RawValue,
     #[serde(borrow, rename = "PreviousSpec", default)]
-    previous: Option<&'a RawValue>,
+    pub(super) previous: Option<&'a RawValue>,
     #[serde(rename = "ID")]
     id: String,
     #[serde(rename = "Version", default)]
@@ -155,8 +157,9 @@ impl ServiceJson<'_> {
         let rules = placement(&spec);
         let previous_placement = previous.as_ref().map(placement).filter(|before| *before != rules).map(Box::new);
         let previous_places = previous.as_ref().map(spec_fields::previous_places);
-        let edited = previous.as_mut().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
-        let previous_template = edited.and_then(|spec| spec.get_mut("TaskTemplate")).map(spec_fields::template_hash);
+        let compared = previous.as_mut().and_then(|previous| compared(&mut spec, previous, &previous_differs));
+        let edited = compared.as_ref().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
+        let previous_template = edited.map(|specs| specs.previous.text.clone());
         Some(Service {
             id: self.id.as_str().into(),
             name: Some(text(&spec, "/Name")).filter(|name| !name.is_empty())?,
@@ -170,6 +173,7 @@ impl ServiceJson<'_> {
             previous: previous_places,
             previous_differs,
             previous_template,
+            compared,
             previous_placement,
             mode: mode(&spec),
             replicas: member(&spec, REPLICAS).cloned(),
@@ -183,9 +187,7 @@ impl ServiceJson<'_> {
             health_start: health_start(&spec),
             health_check: health_check(&spec),
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
-            storage: writable(&spec)
-                .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
-                .collect(),
+            storage: storage(&spec),
             names: Box::new(spec_names(&spec)),
             own_command: ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"]
                 .iter()
@@ -203,6 +205,33 @@ impl ServiceJson<'_> {
 /// Reads a service; `None` if it is unreadable.
 pub(super) fn service(raw: &RawValue) -> Option<Service> {
     serde_json::from_str::<ServiceJson<'_>>(raw.get()).ok()?.service()
+}
+
+/// Cuts a spec and the previous one into their parts; `None` if they cannot differ in any.
+fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifference]) -> Option<Box<ComparedSpecs>> {
+    spec_fields::strip(previous.get_mut("TaskTemplate")?);
+    let is_outer_part = |one: &SpecDifference| match one.path.as_str() {
+        "/Labels" => !one.names.iter().all(|name| is_bookkeeping(name)),
+        path => path == PORTS,
+    };
+    let differs = spec.get("TaskTemplate")? != &previous["TaskTemplate"] || differences.iter().any(is_outer_part);
+    differs.then(|| Box::new(ComparedSpecs { present: content(spec), previous: content(previous) }))
+}
+
+/// Cuts a spec into its parts; the editable fields are stripped from it.
+pub(super) fn content(spec: &mut Value) -> SpecContent {
+    let text = spec_fields::template_hash(spec.get_mut("TaskTemplate").unwrap_or(&mut Value::Null));
+    let mut rules = placement(spec);
+    let outer = OuterParts { parts: spec_parts::outer(spec), host_ports: std::mem::take(&mut rules.needs.ports) };
+    let template =
+        TemplateParts { parts: spec_parts::of_template(&spec["TaskTemplate"]), rules, storage: storage(spec) };
+    SpecContent { template: Arc::new(template), text, outer }
+}
+
+fn storage(spec: &Value) -> Vec<WritableMount> {
+    writable(spec)
+        .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
+        .collect()
 }
 
 fn placement(spec: &Value) -> PlacementRules {
@@ -237,10 +266,11 @@ fn mode(spec: &Value) -> ServiceMode {
 
 /// Reads the update policy. The engine replaces an absent or zero `Monitor` by its default; a `Parallelism` of 0
 /// means all tasks at once.
-fn policy(spec: &Value) -> UpdatePolicy {
-    let rollback_delay = nanos(spec, "/RollbackConfig/Delay").unwrap_or_default();
+pub(super) fn policy(spec: &Value) -> UpdatePolicy {
+    let rollback =
+        spec.get("RollbackConfig").filter(|config| config.is_object()).map(rollback_policy).unwrap_or_default();
     let Some(config) = spec.get("UpdateConfig").filter(|config| config.is_object()) else {
-        return UpdatePolicy { rollback_delay, ..UpdatePolicy::default() };
+        return UpdatePolicy { rollback, ..UpdatePolicy::default() };
     };
     UpdatePolicy {
         parallelism: number(config, "/Parallelism").unwrap_or(0),
@@ -249,11 +279,22 @@ fn policy(spec: &Value) -> UpdatePolicy {
         monitor: nanos(config, "/Monitor")
             .filter(|monitor| !monitor.is_zero())
             .unwrap_or_else(|| UpdatePolicy::default().monitor),
-        rollback_delay,
+        rollback,
         max_failure_ratio: config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0),
         start_first: text(config, "/Order") == "start-first",
-        rolls_back_start_first: text(spec, "/RollbackConfig/Order") == "start-first",
         explicit: true,
+    }
+}
+
+fn rollback_policy(config: &Value) -> RollbackPolicy {
+    RollbackPolicy {
+        parallelism: number(config, "/Parallelism").unwrap_or(0),
+        delay: nanos(config, "/Delay").unwrap_or_default(),
+        on_failure: word::<FailureAction>(config, "/FailureAction", "pause"),
+        monitor: nanos(config, "/Monitor")
+            .filter(|monitor| !monitor.is_zero())
+            .unwrap_or(RollbackPolicy::default().monitor),
+        start_first: text(config, "/Order") == "start-first",
     }
 }
 

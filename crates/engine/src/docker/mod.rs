@@ -24,9 +24,12 @@ mod logs;
 mod managers;
 mod node_update;
 mod read;
+mod restore;
+mod rollback_pace;
 mod service_lists;
 mod service_update;
 mod spec_fields;
+mod spec_parts;
 mod splice;
 mod tls;
 
@@ -41,6 +44,8 @@ pub use logs::{LogRange, LogTarget};
 pub use node_update::NodeRevision;
 pub(crate) use read::ApiListing;
 pub use read::TaskFilter;
+pub use restore::{PartValues, SourceSpec};
+pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 

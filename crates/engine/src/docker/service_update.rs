@@ -58,8 +58,13 @@ pub struct ServiceRevision {
     pub service: Service,
     /// The API version of the engine that it was read from.
     api: String,
-    raw: String,
-    spec: Value,
+    /// The spec with the service's own update policy, as text and parsed.
+    pub(super) raw: String,
+    pub(super) spec: Value,
+    /// The engine's text, if it has a temporary policy instead.
+    pub(super) paced: Option<String>,
+    /// The text of the engine's previous spec.
+    pub(super) previous: Option<String>,
 }
 
 impl fmt::Debug for ServiceRevision {
@@ -72,7 +77,8 @@ impl ServiceRevision {
     fn read(body: &[u8], api: String) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
         let raw = body.spec.get().to_owned();
-        Some(Self { service: body.service()?, api, spec: serde_json::from_str(&raw).ok()?, raw })
+        let previous = body.previous.map(|previous| previous.get().to_owned());
+        Some(Self { service: body.service()?, api, spec: serde_json::from_str(&raw).ok()?, raw, paced: None, previous })
     }
 
     /// Returns the version index that a post would use.
@@ -140,7 +146,7 @@ impl Docker {
         let what = format!("updating service {}", revision.service.name);
         let body =
             splice::splice(&revision.raw, edits, direction).map_err(|refused| DockerError::bad(&what, refused))?;
-        self.post_body(&what, revision, body, auth).await
+        self.post_body(&what, revision, body, auth, "").await
     }
 
     /// Posts the unchanged spec at the version that was read: a fencing write.
@@ -149,15 +155,18 @@ impl Docker {
     /// it for jobs, which may run again, or during a paused rollout, which any edit continues, unless that is the aim.
     pub async fn post_as_read(&self, revision: &ServiceRevision) -> Result<UpdateReply, DockerError> {
         let what = format!("fencing service {}", revision.service.name);
-        self.post_body(&what, revision, revision.raw.clone(), &UpdateCredentials::Stored).await
+        let body = revision.paced.as_ref().unwrap_or(&revision.raw).clone();
+        self.post_body(&what, revision, body, &UpdateCredentials::Stored, "").await
     }
 
-    async fn post_body(
+    /// `query` is added to that of the request.
+    pub(super) async fn post_body(
         &self,
         what: &str,
         revision: &ServiceRevision,
         body: String,
         auth: &UpdateCredentials,
+        query: &str,
     ) -> Result<UpdateReply, DockerError> {
         #[derive(Deserialize)]
         struct UpdateJson {
@@ -165,7 +174,7 @@ impl Docker {
             warnings: Option<Vec<String>>,
         }
         let path = format!(
-            "/services/{}/update?version={}&registryAuthFrom={}",
+            "/services/{}/update?version={}&registryAuthFrom={}{query}",
             encoded(&revision.service.id),
             revision.service.index,
             if matches!(auth, UpdateCredentials::Previous) { "previous-spec" } else { "spec" }

@@ -1,11 +1,8 @@
 //! The parts of a service's spec that matter for updates: the places that we edit, and the hash of everything else.
 //!
-//! Raw specs hold environments, and so passwords. They are handled here, in `splice` and in `write`, and nowhere
-//! else.
+//! Raw specs hold environments, and so passwords. They are handled here, and in the other modules of this folder.
 
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher as _, Hash as _, Hasher, RandomState};
-use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 
@@ -13,11 +10,9 @@ use pinnace_core::journal::sorted_hash;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{
-    EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TemplatePart, TemplateParts,
-    UPDATE_POLICY, UntouchedHash,
+    EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TEMPLATE, UPDATE_POLICY,
+    UntouchedHash,
 };
-
-const TEMPLATE: &str = "/TaskTemplate";
 
 /// Returns the places of a service's spec that an image update edits.
 ///
@@ -93,11 +88,21 @@ pub(super) fn node_rest_hash(spec: &Value) -> UntouchedHash {
 /// `Runtime` is left out: the engine writes it into a service's template but not into its tasks' (20.10.24 and
 /// 26.1).
 pub(super) fn template_hash(template: &mut Value) -> UntouchedHash {
+    strip(template);
+    UntouchedHash(sorted_hash(template))
+}
+
+/// Returns a spec that has nothing but a task's template.
+pub(super) fn with_template(template: Value) -> Value {
+    Map::from_iter([("TaskTemplate".to_owned(), template)]).into()
+}
+
+/// Removes from a template what its hash leaves out.
+pub(super) fn strip(template: &mut Value) {
     if let Value::Object(template) = template {
         drop_places(template);
         template.remove("Runtime");
     }
-    UntouchedHash(sorted_hash(template))
 }
 
 fn drop_places(template: &mut Map<String, Value>) {
@@ -114,7 +119,7 @@ fn drop_places(template: &mut Map<String, Value>) {
 }
 
 /// The objects whose members are parts of their own.
-const DEEP: [&str; 4] = ["", TEMPLATE, PLACEMENT, "/TaskTemplate/ContainerSpec"];
+pub(super) const DEEP: [&str; 4] = ["", TEMPLATE, PLACEMENT, "/TaskTemplate/ContainerSpec"];
 
 /// The parts that are lists or objects of named entries, each with the member of an entry that names it.
 const NAMED: [(&str, &str); 6] = [
@@ -153,59 +158,6 @@ fn compare(one: Option<&Value>, other: Option<&Value>, path: &str, found: &mut V
     }
 }
 
-/// Lists the parts of a task template from which [`template_hash`] has removed the editable fields.
-pub(super) fn template_parts(template: &Value) -> TemplateParts {
-    let mut parts = Vec::new();
-    add_parts(template, TEMPLATE, &mut parts);
-    parts.sort();
-    TemplateParts(parts)
-}
-
-fn add_parts(value: &Value, path: &str, parts: &mut Vec<TemplatePart>) {
-    let mut add = |name: &str, values: &[&Value]| {
-        static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        let mut hasher = KEY.build_hasher();
-        for value in values {
-            hash_meaning(value, &mut hasher);
-        }
-        parts.push(TemplatePart { path: path.to_owned(), name: clean(name), fingerprint: hasher.finish() });
-    };
-    if let Some((_, member)) = NAMED.iter().find(|(named, _)| *named == path) {
-        for ((name, is_name), values) in entries(Some(value), member) {
-            add(if is_name { name } else { "" }, &values);
-        }
-    } else if let Some(members) = value.as_object().filter(|_| DEEP.contains(&path)) {
-        for (key, inner) in members {
-            add_parts(inner, &format!("{path}/{key}"), parts);
-        }
-    } else if !is_zero(value) {
-        add("", &[value]);
-    }
-}
-
-/// Hashes a value without the members that the engine takes as absent.
-fn hash_meaning(value: &Value, hasher: &mut impl Hasher) {
-    match value {
-        Value::Object(members) => {
-            let set: BTreeMap<&String, &Value> = members.iter().filter(|(_, inner)| !is_zero(inner)).collect();
-            for (key, inner) in set {
-                key.hash(hasher);
-                hash_meaning(inner, hasher);
-            }
-        }
-        Value::Array(list) => list.iter().for_each(|inner| hash_meaning(inner, hasher)),
-        scalar => scalar.hash(hasher),
-    }
-}
-
-/// Returns whether a value is empty, or the zero of its type, which the engine writes for what a client left out.
-fn is_zero(value: &Value) -> bool {
-    match value {
-        Value::Object(members) => members.values().all(is_zero),
-        _ => is_empty(Some(value)) || *value == false || *value == 0 || *value == "",
-    }
-}
-
 /// Returns whether two values mean the same: clients write an empty list or object where others write none.
 fn is_same(one: Option<&Value>, other: Option<&Value>) -> bool {
     match (one, other) {
@@ -216,7 +168,7 @@ fn is_same(one: Option<&Value>, other: Option<&Value>) -> bool {
     }
 }
 
-fn is_empty(value: Option<&Value>) -> bool {
+pub(super) fn is_empty(value: Option<&Value>) -> bool {
     match value {
         None | Some(Value::Null) => true,
         Some(Value::Array(list)) => list.is_empty(),
@@ -261,9 +213,9 @@ fn replicas(mode: Option<&Value>) -> Option<u64> {
 }
 
 /// Entries by their names; the second part of the key is false if that is not known to be a name.
-type Entries<'a> = BTreeMap<(&'a str, bool), Vec<&'a Value>>;
+pub(super) type Entries<'a> = BTreeMap<(&'a str, bool), Vec<&'a Value>>;
 
-fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a> {
+pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a> {
     let mut entries = Entries::new();
     match value {
         Some(Value::Object(members)) => {
@@ -350,17 +302,6 @@ mod tests {
         assert_eq!(one, spec("b", Value::Null, 7, "E=1"));
         assert_ne!(one, spec("a", json!({"Platforms": [1]}), 0, "E=2"));
         assert_ne!(one, spec("a", json!({"Constraints": ["node.role==manager"]}), 0, "E=1"));
-    }
-
-    #[test]
-    fn templates_that_mean_the_same_have_the_same_parts() {
-        let parts = |container: Value| template_parts(&json!({ "ContainerSpec": container, "Resources": {} }));
-        let plain = parts(json!({"Env": ["A=1", "B=hunter2"], "Privileges": null}));
-        let rewritten = json!({"Env": ["B=hunter2", "A=1"], "DNSConfig": {}, "Privileges": {"NoNewPrivileges": false}});
-        assert_eq!(plain, parts(rewritten));
-        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=other"]})));
-        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=hunter2"], "User": "app"})));
-        assert!(!format!("{plain:?}{:?}", parts(json!({"Env": ["hunter2"]}))).contains("hunter2"));
     }
 
     #[test]

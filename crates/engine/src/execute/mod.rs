@@ -187,6 +187,7 @@ pub async fn execute(
     let (mut run, begun) = if let Some(unfinished) = unfinished {
         let order = unfinished.order;
         let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
+        run.is_acknowledged = admitted.takeover().is_some_and(|takeover| takeover.is_acknowledged);
         let begun = run.resume_with(order).await;
         (run, begun)
     } else {

@@ -67,7 +67,7 @@ pub(super) async fn begin(
     if slot.labels.state.is_terminal() {
         return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
     }
-    if slot.is_foreign() || record.v > VERSION {
+    if slot.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
         return Err(StartRefusal::Newer { change: slot.change });
     }
     if !slot.is_described_by(&record) {
@@ -79,7 +79,11 @@ pub(super) async fn begin(
     }
     let nodes = reached_nodes(&cluster).await?;
     let mine = owner();
-    let keeper = SlotWriter::start(cluster.journal.clone(), slot.clone(), cluster.docker.clock().boottime());
+    let keeper = SlotWriter::start(
+        cluster.journal.clone(),
+        ChangeSlot { v: record.v, ..slot.clone() },
+        cluster.docker.clock().boottime(),
+    );
     let (name, by) = (mine.clone(), taker(&options.by, &slot.labels.by));
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
@@ -109,7 +113,7 @@ pub(super) async fn begin(
         post: slot.labels.post.map(|post| post.to_string()),
     };
     let mut run = ChangeRun::new(cluster, record, options, run::OwnedLease { keeper, owner: mine }, control, progress);
-    run.doubt = slot.labels.post;
+    (run.doubt, run.policies) = (slot.labels.post, slot.labels.policies());
     // If the change stopped for something, its slot names it, and the order to continue is the answer.
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.answered.push(slot.labels.sum.clone());

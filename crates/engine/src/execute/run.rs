@@ -12,7 +12,7 @@ use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, Decision, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, StepState, UpdateIntent};
+use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, StepState, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{ChangeRecord, Inverse, Step};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
@@ -51,6 +51,12 @@ pub struct ChangeRun {
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
     pub(super) doubt: Option<UpdateIntent>,
+    /// The update policies that may stand in for the services' own; each write of the slot names them.
+    pub(super) policies: Vec<TemporaryPolicy>,
+    /// Set if the operator of a takeover accepts what it costs.
+    pub(super) is_acknowledged: bool,
+    /// Set once an operator has ordered to keep everything as it is.
+    pub(super) is_kept_by_order: bool,
     /// The summary line for the slot.
     pub(super) sum: String,
     /// What the operator was asked about and continued with, as texts.
@@ -88,6 +94,9 @@ impl ChangeRun {
             orders,
             progress,
             doubt,
+            policies: Vec::new(),
+            is_acknowledged: false,
+            is_kept_by_order: false,
             sum,
             answered,
             slow,
@@ -103,6 +112,7 @@ impl ChangeRun {
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
+        self.is_kept_by_order |= order.command == OperatorCommand::KeepAsIs;
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
         self.pressed.push(OperatorCommandEntry { at, order: order.label().to_owned(), by });
         self.emit(ChangeEventKind::Ordered { order });
@@ -144,6 +154,9 @@ impl ChangeRun {
                 Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => {
                     self.settle_doubt().await.map(drop)
                 }
+                Decision::End(_) | Decision::EndKeeping(_) if !self.policies.is_empty() => {
+                    self.restore_or_detach().await
+                }
                 Decision::Forward(unit) => self.take_step(unit, Direction::Forward).await,
                 Decision::RollBack(unit) => self.take_step(unit, Direction::Back).await,
                 Decision::Ask(question) => self.ask(question).await,
@@ -161,6 +174,19 @@ impl ChangeRun {
                 return self.lease_lost(lost);
             }
         }
+    }
+
+    /// Restores the update policies; if that would do harm, the change is left for an operator to decide.
+    async fn restore_or_detach(&mut self) -> Result<(), LeaseLost> {
+        if let Some(text) = self.restore_all_policies().await? {
+            self.sum = clean(&format!("{WAITS}{text}"));
+            self.trouble(&text);
+            self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
+        } else {
+            // Nothing restores one that is of no step.
+            self.policies.clear();
+        }
+        Ok(())
     }
 
     /// Asks a question; the slot shows it too, for consoles elsewhere.
@@ -298,8 +324,10 @@ impl ChangeRun {
         edit: impl FnOnce(&mut pinnace_core::journal::SlotContent) + Send + 'static,
     ) -> Result<(), LeaseLost> {
         let (keeper, sum, pressed) = (self.keeper.clone(), self.sum.clone(), std::mem::take(&mut self.pressed));
+        let policies = self.policies.clone();
         let writing = keeper.write(move |labels| {
             labels.sum = sum;
+            labels.set_policies(&policies);
             for order in pressed {
                 labels.add_order(order);
             }

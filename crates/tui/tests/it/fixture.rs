@@ -93,6 +93,7 @@ impl One {
             previous: None,
             previous_differs: Vec::new(),
             previous_template: None,
+            compared: None,
             previous_placement: None,
             mode: ServiceMode::Replicated(replicas),
             replicas: Some(replicas.into()),

@@ -3,7 +3,9 @@
 
 pub mod image;
 pub mod node;
+pub mod revision;
 pub mod scale;
+pub mod unknown;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -11,6 +13,7 @@ use serde_json::{Map, Value};
 use self::image::ImageStep;
 use self::node::NodeStep;
 use self::scale::ScaleStep;
+use self::unknown::UnknownStep;
 use super::edits::SpecEdit;
 use crate::id::{NodeId, ServiceId};
 use crate::image::Digest;
@@ -41,6 +44,10 @@ pub struct Step {
     pub effect: TaskImpact,
     /// What the step does.
     pub kind: StepKind,
+    /// The estimated time until its tasks run; `None` if it is not taken, or an older pinnace planned it.
+    pub seconds: Option<u64>,
+    /// Set if its stored form names its kind, as in format 3.
+    pub is_tagged: bool,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
 }
@@ -48,12 +55,14 @@ pub struct Step {
 /// What a step does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepKind {
-    /// Gives a service an image, restarts its tasks, or leaves it as it is.
+    /// Gives a service an image or an earlier revision, restarts its tasks, or leaves it as it is.
     Image(ImageStep),
     /// Sets the number of replicas of a service.
     Scale(ScaleStep),
     /// Sets the availability or the role of a node, or removes it.
     Node(NodeStep),
+    /// Does what only a newer pinnace knows.
+    Unknown(UnknownStep),
 }
 
 /// What every kind of step says about itself. Views, verbs and the executor's decisions know steps only through this.
@@ -247,6 +256,8 @@ impl Step {
             notes: Vec::new(),
             effect: TaskImpact::default(),
             kind,
+            seconds: None,
+            is_tagged: false,
             extra: UnknownKeys::new(),
         }
     }
@@ -256,6 +267,7 @@ impl Step {
             StepKind::Image(step) => step,
             StepKind::Scale(step) => step,
             StepKind::Node(step) => step,
+            StepKind::Unknown(step) => step,
         }
     }
 

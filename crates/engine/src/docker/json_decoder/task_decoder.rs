@@ -133,15 +133,16 @@ struct TaskTemplate {
 impl TaskTemplate {
     fn read(text: &str, with_rest: bool) -> Self {
         let spec: TaskSpec = serde_json::from_str(text).unwrap_or_default();
-        let mut rest = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
+        let template = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
+        let content = template.map(|template| super::content(&mut spec_fields::with_template(template)));
         let image = spec.container_spec.and_then(|container| container.image).unwrap_or_default();
         Self {
             image: image.as_str().into(),
             places: Arc::new(spec_fields::places_of(image, spec.placement, spec.force_update)),
             reserved: placement_inputs::reserved(&spec.resources).map(Arc::new),
             restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Arc::new),
-            rest: rest.as_mut().map(|spec| Arc::new(spec_fields::template_hash(spec))),
-            parts: rest.map(|spec| Arc::new(spec_fields::template_parts(&spec))),
+            rest: content.as_ref().map(|content| Arc::new(content.text.clone())),
+            parts: content.map(|content| content.template),
         }
     }
 }

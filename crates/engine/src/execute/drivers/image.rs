@@ -1,4 +1,4 @@
-//! The driver of a step that gives a service an image.
+//! The driver of a step that gives a service an image, or an earlier revision.
 
 use std::collections::BTreeSet;
 
@@ -6,10 +6,13 @@ use super::Turn;
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
+use super::spec_edit::{RETRY, TRIES};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
+use crate::docker::{PacedUpdate, SourceSpec};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
+use pinnace_core::change::OTHER_REVISION;
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, overtaken};
 use pinnace_core::check::{planned_update, refusal};
 use pinnace_core::finding::Severity;
@@ -17,8 +20,10 @@ use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_image};
+use pinnace_core::plan::{Pace, PaceChoice, PaceMeans};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::LookupError;
+use pinnace_core::swarm::{PLACEMENT, SpecCopy};
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
 
 impl SpecEditor for ImageStep {
@@ -34,6 +39,9 @@ impl SpecEditor for ImageStep {
     }
 
     fn overtaken(&self, now: &ServiceRevision, direction: Direction) -> String {
+        if self.restore().is_some() && now.service.image() == self.toward(direction) {
+            return OTHER_REVISION.to_owned();
+        }
         overtaken(&now.service, self.toward(direction))
     }
 
@@ -68,14 +76,39 @@ impl SpecEditor for ImageStep {
     }
 
     async fn prepare(&self, run: &ChangeRun, turn: Turn<'_>, now: &ServiceRevision) -> Result<Preparation, Problem> {
+        let needed = self.parts.as_ref().and_then(|parts| parts.needed(turn.direction));
+        let source = match needed {
+            Some(copy) => Some(find_copy(&run.cluster.docker, now, copy, self.toward(turn.direction)).await?),
+            None => None,
+        };
+        let moves =
+            self.parts.iter().flat_map(|parts| parts.others(true)).any(|part| part.key.path.starts_with(PLACEMENT));
         if turn.direction == Direction::Forward
+            && !moves
             && let Some(problem) = nowhere(&run.cluster.docker, &now.service).await
         {
             return Err(problem);
         }
         let hint = "log in (`docker login`, or `L` in the console), or plan without sending credentials";
         let auth = credentials(self, &run.cluster, &now.service, turn.direction).await;
-        service::prepare(&run.cluster.docker, &self.service, auth.map_err(|why| Problem::new(why, hint))?).await
+        let auth = auth.map_err(|why| Problem::new(why, hint))?;
+        Ok(Preparation { source, ..service::prepare(&run.cluster.docker, &self.service, auth).await? })
+    }
+
+    fn compose(
+        &self,
+        run: &ChangeRun,
+        turn: Turn<'_>,
+        now: &ServiceRevision,
+        prepared: &Preparation,
+    ) -> Result<Option<PacedUpdate>, Problem> {
+        // On the way back, the previous spec has the credentials from before the step.
+        let back = || {
+            Some(Pace { by: PaceMeans::EngineRollback, ..Pace::of(&now.own_service(), &[], PaceChoice::default())? })
+        };
+        let pace = if turn.direction == Direction::Forward { self.pace } else { back() };
+        let update = now.update(self, turn.direction, prepared.source.as_ref(), pace, &run.policies);
+        update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))
     }
 
     fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ServiceMemory {
@@ -89,10 +122,13 @@ impl SpecEditor for ImageStep {
         memory: &mut ServiceMemory,
     ) -> Option<WatchEnd> {
         let Turn { step, direction, .. } = watch.turn;
-        let seen = match Reading::take(run, watch, &self.service).await {
+        let mut seen = match Reading::take(run, watch, &self.service).await {
             Ok(seen) => seen,
             Err(end) => return end,
         };
+        if seen.revision.fields(watch.turn) == EditedFieldsState::Target {
+            seen.revision.service.view_rollback_as_update();
+        }
         let aim = Aim { image: self.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
         let look = memory.take_in(watch, &seen, aim);
         let verdict = assess_image(&look);
@@ -108,6 +144,33 @@ impl SpecEditor for ImageStep {
 
     async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ServiceMemory, problem: Problem) -> Problem {
         memory.explain(&run.cluster, self.toward(turn.direction), problem).await
+    }
+}
+
+/// Reads the copy of the revision that a step restores.
+async fn find_copy(
+    docker: &Docker,
+    now: &ServiceRevision,
+    copy: &SpecCopy,
+    image: &str,
+) -> Result<SourceSpec, Problem> {
+    let mut tries = 0;
+    loop {
+        match docker.find_copy(now, copy, image).await {
+            Ok(Some(source)) => return Ok(source),
+            Ok(None) => {
+                let hint = "deploy that revision again; `pinnace history SERVICE` (`B`) lists what is left";
+                return Err(Problem::new("not started: the engine's copy of the revision is gone", hint));
+            }
+            Err(fault) if tries >= TRIES => {
+                return Err(Problem::new(
+                    format!("not started, because its tasks cannot be read: {fault}"),
+                    fault.hint(),
+                ));
+            }
+            Err(_) => tries += 1,
+        }
+        tokio::time::sleep(RETRY).await;
     }
 }
 

@@ -2,17 +2,18 @@
 
 mod image;
 mod node;
+mod policies;
 mod scale;
 mod service;
 mod spec_edit;
 
-use futures_util::future::{BoxFuture, FutureExt as _, ok};
+use futures_util::future::{BoxFuture, FutureExt as _, err, ok};
 
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 use crate::docker::{Docker, DockerError};
 use pinnace_core::journal::{Direction, StepState, UpdateIntent};
-use pinnace_core::plan::{Step, StepKind};
+use pinnace_core::plan::{Step, StepKind, UnknownStep};
 
 /// A step of the running change, and the direction in which it is taken.
 #[derive(Clone, Copy)]
@@ -51,6 +52,14 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
         StepKind::Image(step) => step,
         StepKind::Scale(step) => step,
         StepKind::Node(step) => step,
+        StepKind::Unknown(step) => step,
+    }
+}
+
+/// A change with such a step is neither planned nor taken over.
+impl Driver for UnknownStep {
+    fn act<'a>(&'a self, _: &'a mut ChangeRun, _: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        err(LeaseLost::Stuck("only a newer pinnace knows this step".to_owned())).boxed()
     }
 }
 
@@ -58,11 +67,33 @@ impl ChangeRun {
     /// Takes a step, or takes it back.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
+        let mut together = self.together(&step, direction);
         // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
-        if self.doubt.is_some_and(|post| post.unit != at || post.direction != direction) {
-            self.settle_doubt().await?;
+        if let Some(post) = self.doubt {
+            together.sort_by_key(|(at, _)| *at != post.unit);
+            if post.unit != together.first().map_or(at, |(at, _)| *at) || post.direction != direction {
+                self.settle_doubt().await?;
+            }
         }
-        driver(&step).act(self, Turn { at, step: &step, direction }).await
+        if together.is_empty() {
+            driver(&step).act(self, Turn { at, step: &step, direction }).await?;
+        } else {
+            let turns =
+                together.iter().filter_map(|(at, step)| Some((step.image()?, Turn { at: *at, step, direction })));
+            spec_edit::act(self, &turns.collect::<Vec<_>>()).await?;
+        }
+        self.restore_settled_policies().await
+    }
+
+    /// Returns the steps that are left of those which go together with one; empty if it goes alone.
+    fn together(&self, step: &Step, direction: Direction) -> Vec<(usize, Step)> {
+        let goes_together = step.goes_together() && direction == Direction::Forward && !self.options.mode.step;
+        let is_left = |at: usize| {
+            matches!(self.state_of(at), StepState::Untouched | StepState::Updating | StepState::RollingBack)
+        };
+        let steps =
+            self.record.plan.active().filter(|(at, step)| goes_together && step.goes_together() && is_left(*at));
+        steps.map(|(at, step)| (at, step.clone())).collect()
     }
 
     /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Turn;
 use super::spec_edit::watch::{Watch, WatchEnd};
-use super::spec_edit::{Revision, SpecEditor};
-use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter, UpdateCredentials};
+use super::spec_edit::{Preparation, Revision, SpecEditor};
+use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{Verdict, node_overtaken};
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::Direction;
-use pinnace_core::plan::{EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, assess_node, removal_obstacle};
+use pinnace_core::plan::{
+    EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, Step, assess_node, removal_obstacle,
+};
 use pinnace_core::problem::Problem;
 use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
 
@@ -32,7 +34,7 @@ impl Revision for NodeRevision {
         docker.node_for_update(id).await
     }
 
-    async fn post(&self, docker: &Docker, turn: Turn<'_>, _: &UpdateCredentials) -> Result<(), DockerError> {
+    async fn post(&self, docker: &Docker, turn: Turn<'_>, _: &Preparation) -> Result<(), DockerError> {
         docker.post_node(self, turn.step.edits(), turn.direction).await
     }
 
@@ -44,8 +46,8 @@ impl Revision for NodeRevision {
         self.index
     }
 
-    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
-        self.edit_state(edits)
+    fn state(&self, step: &Step) -> SpecEditState {
+        self.edit_state(step.edits())
     }
 
     fn rest_before(&self, _: &[SpecEdit]) -> UntouchedHash {

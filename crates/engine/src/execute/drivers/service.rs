@@ -17,6 +17,8 @@ use pinnace_core::change::{
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::Direction;
+use pinnace_core::journal::TemporaryPolicy;
+use pinnace_core::plan::Step;
 use pinnace_core::plan::{EditedObject, SpecEdit};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::{Fact, LookupError, ResolvedImage};
@@ -37,8 +39,15 @@ impl Revision for ServiceRevision {
         docker.get_for_update(id).await
     }
 
-    async fn post(&self, docker: &Docker, turn: Turn<'_>, auth: &UpdateCredentials) -> Result<(), DockerError> {
-        docker.post(self, turn.step.edits(), turn.direction, auth).await.map(drop)
+    fn behind(self, policies: &[TemporaryPolicy]) -> Self {
+        self.behind(policies)
+    }
+
+    async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError> {
+        match &prepared.update {
+            Some(update) => docker.post_update(self, update, &prepared.auth).await.map(drop),
+            None => docker.post(self, turn.step.edits(), turn.direction, &prepared.auth).await.map(drop),
+        }
     }
 
     async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError> {
@@ -49,8 +58,8 @@ impl Revision for ServiceRevision {
         self.index()
     }
 
-    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState {
-        self.edit_state(edits)
+    fn state(&self, step: &Step) -> SpecEditState {
+        step.image().map_or_else(|| self.edit_state(step.edits()), |image| self.step_state(image))
     }
 
     fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
@@ -72,7 +81,7 @@ pub(super) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredent
     let mut tries = 0;
     loop {
         match tasks(docker, id).await {
-            Ok(tasks) => return Ok(Preparation { auth, known: tasks.into_iter().map(|task| task.id).collect() }),
+            Ok(tasks) => return Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect())),
             Err(fault) if tries >= TRIES => {
                 return Err(Problem::new(
                     format!("not started, because its tasks cannot be read: {fault}"),
@@ -121,9 +130,12 @@ impl Reading {
                 run.trouble(&fault.to_string());
                 return Err(None);
             }
-            (Ok(revision), Ok(tasks), Ok(nodes)) => {
-                Self { revision, tasks, nodes: nodes_by_id(nodes), now: docker.clock().boottime() }
-            }
+            (Ok(revision), Ok(tasks), Ok(nodes)) => Self {
+                revision: revision.behind(&run.policies),
+                tasks,
+                nodes: nodes_by_id(nodes),
+                now: docker.clock().boottime(),
+            },
         };
         run.trouble("");
         read.note_others(run, watch);
@@ -138,7 +150,12 @@ impl Reading {
     /// Reports edits by other clients to other parts of the service, once per step.
     fn note_others(&self, run: &mut ChangeRun, watch: &Watch<'_>) {
         let Turn { at, step, direction } = watch.turn;
-        if self.revision.fields(watch.turn) != EditedFieldsState::Target || self.revision.has_planned_rest(step) {
+        // The hash of the rest has the parts that a revision replaces.
+        let restores = step.image().is_some_and(|image| image.restore().is_some());
+        if restores
+            || self.revision.fields(watch.turn) != EditedFieldsState::Target
+            || self.revision.has_planned_rest(step)
+        {
             return;
         }
         let service = &self.revision.service;
@@ -200,6 +217,7 @@ impl ServiceMemory {
             direction: watch.turn.direction,
             target: aim.image,
             scaling: aim.scaling,
+            restores: watch.turn.step.image().is_some_and(|image| image.restore().is_some()),
             known: &self.known,
             since: aim.since,
             waited: seen.now.saturating_sub(watch.began),

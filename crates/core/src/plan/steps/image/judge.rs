@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::change::{EditedFieldsState, ServiceObservation, Verdict, overtaken, waiting};
+use crate::change::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken, waiting};
 use crate::check::rollout_end::{LATE, watch_time};
 use crate::journal::Direction;
 use crate::swarm::{FailureAction, Node, Task, TaskState, UpdateState};
@@ -35,6 +35,7 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
             let cause = ended.map_or_else(|| look.message(), |task| look.describe(task));
             Verdict::RolledBackByEngine { why: format!("{cause}; the engine rolled it back") }
         }
+        _ if look.restores && service.image() == look.target => Verdict::Superseded { what: OTHER_REVISION.to_owned() },
         EditedFieldsState::Origin => Verdict::Superseded {
             what: format!("another client set it back to {}, which it ran before", service.image()),
         },
@@ -202,6 +203,7 @@ mod tests {
                 direction: self.direction,
                 target: NEW,
                 scaling: None,
+                restores: false,
                 known: &known,
                 since: self.since,
                 waited: Duration::from_secs(self.waited),

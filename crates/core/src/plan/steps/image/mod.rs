@@ -2,11 +2,16 @@
 
 pub mod judge;
 mod notes;
+mod other_causes;
+pub mod pace;
 pub(super) mod planning;
 mod rollback;
+mod rollback_targets;
 
 use serde::{Deserialize, Serialize};
 
+use self::pace::{Pace, PaceMeans};
+use super::revision::{Restore, StepParts};
 use super::{
     CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
     StepKind, StepService, Target, Values,
@@ -15,8 +20,8 @@ use crate::id::ServiceId;
 use crate::image::digest_of;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
-use crate::sanitize::quoted;
-use crate::swarm::{UPDATE_POLICY, UntouchedHash};
+use crate::sanitize::{clean, quoted};
+use crate::swarm::{TEMPLATE, UPDATE_POLICY, UntouchedHash};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +49,10 @@ pub struct ImageStep {
     pub undoes_rollback: bool,
     /// Set if the new image has a version that changes the service's data: the image before may not read it afterwards.
     pub changes_data: bool,
+    /// The parts besides the image that a rollback restores or offers; `None` if only the image differs.
+    pub parts: Option<Box<StepParts>>,
+    /// The pace of a rollback; `None` if the step goes by the service's update policy.
+    pub pace: Option<Pace>,
 }
 
 /// The source of the registry credentials for an update.
@@ -75,7 +84,33 @@ impl ImageStep {
             unchecked: None,
             undoes_rollback: false,
             changes_data: false,
+            parts: None,
+            pace: None,
         }
+    }
+
+    /// Returns the two ends of a step that restores a template.
+    pub fn restore(&self) -> Option<&Restore> {
+        self.parts.as_ref()?.restore.as_ref()
+    }
+
+    /// Describes the parts besides the image that the step restores; `None` if there are none.
+    pub fn restored_parts(&self) -> Option<String> {
+        Some(self.parts.as_ref()?.describe(true)).filter(|words| !words.is_empty())
+    }
+
+    /// Returns whether a program that knows only formats 1 and 2 would do something else with the step.
+    pub(crate) fn needs_format_3(&self) -> bool {
+        self.restore().is_some() || self.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy || pace.together)
+    }
+
+    /// Returns whether the step may write a field besides its edits; `goes_back` is set if it may have been taken back.
+    pub(crate) fn may_write(&self, path: &str, goes_back: bool) -> bool {
+        let is_paced = goes_back || self.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy);
+        let restores =
+            |parts: &StepParts| path.starts_with(TEMPLATE) || parts.others(true).any(|part| part.key.path == path);
+        (path == UPDATE_POLICY && is_paced)
+            || self.parts.as_deref().is_some_and(|parts| parts.restore.is_some() && restores(parts))
     }
 
     /// Returns the image that the service gets in a direction.
@@ -104,6 +139,8 @@ impl ImageStep {
     pub(crate) fn why_kept(&self) -> Option<&'static str> {
         if self.changes_data {
             Some("the image before may not read the data any more")
+        } else if self.restore().is_some_and(|restore| restore.origin_failed) {
+            Some("the revision before was failing")
         } else {
             self.fared.failed.then_some("the image before was failing")
         }
@@ -120,18 +157,32 @@ impl Describe for ImageStep {
     }
 
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values {
-        Values { from: image(&self.from.image), to: image(&self.to.image) }
+        let (from, to) = (image(&self.from.image), image(&self.to.image));
+        match self.restored_parts() {
+            Some(parts) => Values { from, to: format!("{to} with the earlier {}", clean(&parts)) },
+            None => Values { from, to },
+        }
     }
 
     fn inverse(&self) -> Inverse {
         // The way back would only restart the same build once more.
-        if self.keeps_image() && digest_of(&self.to.image).is_some() {
+        if self.keeps_image() && self.restore().is_none() && digest_of(&self.to.image).is_some() {
             return Inverse::Needless;
         }
         self.why_kept().map_or(Inverse::Restore, Inverse::OnOrder)
     }
 
     fn command(&self, step: &Step) -> String {
+        if let Some(parts) = self.restored_parts() {
+            let is_previous = self
+                .parts
+                .as_ref()
+                .is_some_and(|all| all.found_in == "previous-spec" && all.list.iter().all(|part| part.is_taken));
+            return match is_previous {
+                true => format!("docker service rollback {}", quoted(&step.name)),
+                false => format!("# no docker command restores only {} of {}", clean(&parts), clean(&step.name)),
+            };
+        }
         let order = if self.stops_first() { "--update-order stop-first " } else { "" };
         format!("docker service update {order}--image {} {}", quoted(&self.to.image), quoted(&step.name))
     }
@@ -146,7 +197,12 @@ impl Describe for ImageStep {
 
     fn held_by(&self, object: EditedObject<'_>) -> HeldValues {
         let EditedObject::Service(service) = object else { return HeldValues::default() };
-        HeldValues { before: service.image() == self.from.image, after: service.image() == self.to.image }
+        let (before, after) = (service.image() == self.from.image, service.image() == self.to.image);
+        let Some(Restore { from, to, .. }) = self.restore() else { return HeldValues { before, after } };
+        let is_origin = from.copy.text.as_ref() == Some(&service.template);
+        // The text of a combination is not known beforehand.
+        let is_target = to.copy.text.as_ref().map_or(!is_origin, |text| *text == service.template);
+        HeldValues { before: before && is_origin, after: after && is_target }
     }
 }
 
@@ -159,6 +215,11 @@ impl Step {
     /// Returns the data of a step about an image, to change it.
     pub(crate) fn image_mut(&mut self) -> Option<&mut ImageStep> {
         if let StepKind::Image(image) = &mut self.kind { Some(image) } else { None }
+    }
+
+    /// Returns whether the step is posted with the others of which this is true, and watched with them.
+    pub fn goes_together(&self) -> bool {
+        self.image().and_then(|image| image.pace).is_some_and(|pace| pace.together)
     }
 
     /// Returns whether the step takes a rollback back.

@@ -3,14 +3,16 @@
 
 use std::time::Duration;
 
+use super::pace::{Pace, PaceChoice, PaceMeans};
 use super::planning::matches_target;
 use crate::check::planned_update::one_shot;
 use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
+use crate::plan::duration::batches;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
-use crate::plan::{CredentialOrigin, PlanKind, Step};
+use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
 use crate::size::size;
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
 use crate::time::{age, span};
@@ -20,26 +22,47 @@ const PLACE: usize = 2;
 
 impl Planner<'_> {
     /// Returns the notes of a step that posts an update, the most important first.
-    pub(crate) fn notes(
-        &self,
-        service: &Service,
-        target: &EditableFields,
-        credentials: CredentialOrigin,
-    ) -> Vec<String> {
+    pub(crate) fn notes(&self, service: &Service, target: &EditableFields, step: &ImageStep) -> Vec<String> {
+        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), self.world.tasks(&service.id));
         let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
-        let starts_first = keeps_start_first || self.switches_to_start_first(service);
-        let mut notes = vec![self.tasks_note(service, target), self.away_note(service, target, starts_first)];
-        let effect = super::planning::effect(service, target, self.world.tasks(&service.id));
-        let end =
-            one_shot::forecast(service, self.world.tasks(&service.id), effect.restarts).filter(|_| effect.restarts > 0);
-        notes.extend(end.or_else(|| policy_note(service, effect.restarts)));
-        notes.extend(self.order_note(service, starts_first));
-        notes.extend(self.credentials_note(&target.image, service, credentials));
-        let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
+        let by_policy = keeps_start_first || self.switches_to_start_first(service);
+        let starts_first = step.pace.map_or(by_policy, |pace| pace.start_first);
+        let mut notes = vec![self.tasks_note(subject, target), self.away_note(service, target, starts_first)];
+        let effect = super::planning::effect(subject, target, tasks);
+        if self.options.rollback.all_at_once {
+            notes.extend(step.pace.map(|pace| self.all_at_once_note(service, pace, effect)));
+        }
+        notes.extend(step.pace.and_then(|pace| pace.note(&service.policy)));
+        let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
+        notes.extend(end.or_else(|| policy_note(subject, effect.restarts)));
+        notes.extend(self.order_note(service, by_policy));
+        notes.extend(self.credentials_note(&target.image, service, step.credentials));
+        let runs_again = service.mode.is_job() || one_shot::has_finished(service, tasks);
         let again = if runs_again && self.kind != PlanKind::Rollback { ", which runs the old job again" } else { "" };
         notes.push(self.undo_note(service) + again);
+        let back = Pace::of(service, tasks, PaceChoice::default()).filter(|_| self.kind != PlanKind::Rollback);
+        if back.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy) {
+            notes.push(
+                "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile"
+                    .to_owned(),
+            );
+        }
         notes.retain(|note| !note.is_empty());
         notes
+    }
+
+    /// Says what it costs to replace all tasks at once.
+    fn all_at_once_note(&self, service: &Service, pace: Pace, effect: TaskImpact) -> String {
+        let running = self.world.health(&service.id).map_or(0, |health| health.running);
+        match (running.saturating_sub(effect.stays), effect.stays) {
+            _ if !pace.all_at_once => "not all at once: it is a database".to_owned(),
+            (0, _) => "all at once costs nothing: none of those tasks runs".to_owned(),
+            (going, _) if pace.start_first => {
+                format!("all at once needs room for {going} more until the old tasks have stopped")
+            }
+            (_, 0) => "all at once: the service is down until the restored tasks run".to_owned(),
+            (_, stays) => format!("all at once: only {stays} of {running} run until the restored tasks do"),
+        }
     }
 
     /// Describes which tasks restart, and which stay because they already match the target.
@@ -204,16 +227,16 @@ impl Planner<'_> {
                 1 => format!(": this takes {} or more{all}", span(least)),
                 _ => format!(", {waits} times: this takes {} or more{all}", span(least)),
             };
-            let note = format!("update delay of {}{effect}", span(each));
+            let kind = if unit.image().is_some_and(|image| image.pace.is_some()) { "rollback" } else { "update" };
+            let note = format!("{kind} delay of {}{effect}", span(each));
             unit.notes.insert(PLACE.min(unit.notes.len()), note);
         }
     }
 
     fn delay_of(&self, step: &Step) -> Option<RolloutDelay> {
-        let service = self.world.services.get(&step.image()?.service).filter(|_| step.action.is_active())?;
+        let service = self.subject(&step.image()?.service).filter(|_| step.action.is_active())?;
         let policy = &service.policy;
-        let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
-        let batches = u32::try_from(step.effect.restarts.div_ceil(at_once)).unwrap_or(u32::MAX);
+        let batches = batches(policy, step.effect.restarts);
         // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
         let waits = batches.saturating_sub(1);
         let is_one_shot = one_shot::has_finished(service, self.world.tasks(&service.id));

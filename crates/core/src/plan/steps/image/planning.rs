@@ -1,30 +1,30 @@
 //! The planning of steps about images: for edited pins, for a redeploy, and for drift.
 
+use super::pace::{Pace, PaceChoice};
 use crate::check::ReplacementOrder;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::planned_update::PlannedUpdate;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::drift::Drift;
-use crate::history::{CandidateSource, RollbackTarget, describe_edits, drift, in_force, landings, ran_here, redone};
-use crate::image::{ImageRef, apart, is_equivalent, short};
-use crate::name_list::plural;
+use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here, redone};
+use crate::image::{ImageRef, apart, is_equivalent};
 use crate::pins::{EffectiveImage, ImageOrigin, effective};
 use crate::plan::edits::edits;
 use crate::plan::options::{
     CredentialPolicy, UpdateOrderOption, forbids_start_first, has_start_first, needs_stop_first, with_order,
 };
 use crate::plan::planner::Planner;
+use crate::plan::steps::revision::planning::ChosenParts;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DriftResolution, ImageStep, PlanKind, RedeployImage, Scope, SpecImage, Step,
     StepAction, StepKind, TaskImpact,
 };
 use crate::registry::{Fact, FactQuery, FactSource, ResolvedImage};
-use crate::sanitize::{clean, quoted};
 use crate::swarm::{
-    EditableFields, FailureAction, GroupKey, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
-    UPDATE_POLICY, UpdateState, admits, candidates, member_of, with_image,
+    EditableFields, FailureAction, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
+    UPDATE_POLICY, admits, candidates, member_of, with_image,
 };
-use crate::world::{OtherEdit, World};
+use crate::swarm::{STACK_IMAGE, SpecDifference};
 use crate::{check, pins};
 
 impl Planner<'_> {
@@ -97,7 +97,7 @@ impl Planner<'_> {
         if stays(&restored) > stays(&target) && nodes.all(|node| admits(&target, node)) { restored } else { target }
     }
 
-    /// Adds a step. Its findings about nodes and policy are added once all steps are known.
+    /// Adds a step that leaves the template as it is.
     pub(crate) fn push(
         &mut self,
         service: &Service,
@@ -105,42 +105,84 @@ impl Planner<'_> {
         action: StepAction,
         reasons: Vec<String>,
     ) {
-        let moves = !edits(&service.places, target).is_empty();
+        self.push_with_parts(service, target, action, reasons, None);
+    }
+
+    /// Adds a step. Its findings about nodes and policy are added once all steps are known.
+    pub(super) fn push_with_parts(
+        &mut self,
+        service: &Service,
+        target: &EditableFields,
+        action: StepAction,
+        reasons: Vec<String>,
+        chosen: Option<ChosenParts>,
+    ) {
+        let (parts, result) = chosen.map(|chosen| (Box::new(chosen.parts), chosen.result)).unzip();
+        let moves =
+            !edits(&service.places, target).is_empty() || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
         let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
         let replaced = if action.is_active() { self.replaced(service, target) } else { target.clone() };
         let credentials =
             if action.is_active() { self.credentials(service, &target.image) } else { CredentialOrigin::Stored };
-        let effect = if action == StepAction::None {
-            TaskImpact::default()
-        } else {
-            effect(service, target, self.world.tasks(&service.id))
-        };
-        if action.is_active() && effect.stays > 0 && !self.world.knows_history(&service.id) {
-            // Only with the history is it known whether the rest of the tasks' specs is that of the service.
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
-        }
         let mut edits = edits(&service.places, &replaced);
         for edit in edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
             // The way back replaces tasks as well, and would be the clash that this edit prevents.
             edit.kept = self.switches_to_stop_first(service);
         }
         let (from, to) = (SpecImage::new(service.image()), SpecImage::new(&target.image));
-        let image = ImageStep {
+        let mut image = ImageStep {
             edits,
             fared: self.fared(service),
-            engine_rolls_back: service.policy.on_failure == FailureAction::Rollback,
             credentials,
             lands: self.lands(service, target, action),
+            parts,
             ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
         };
+        image.pace = (action == StepAction::Rollback).then(|| self.pace(service, target, &image)).flatten();
+        if result.is_some() || image.pace.is_some() {
+            let policy = image.pace.map_or_else(|| service.policy.clone(), |pace| pace.policy(&service.policy));
+            self.projected.insert(service.id.clone(), Service { policy, ..result.unwrap_or_else(|| service.clone()) });
+        }
+        let subject = self.subject(&service.id).unwrap_or(service);
+        image.engine_rolls_back = subject.policy.on_failure == FailureAction::Rollback;
+        let effect = if action == StepAction::None {
+            TaskImpact::default()
+        } else {
+            effect(subject, target, self.world.tasks(&service.id))
+        };
+        let notes = if action.is_active() { self.notes(service, target, &image) } else { Vec::new() };
+        if action.is_active() && effect.stays > 0 && !self.world.knows_history(&service.id) {
+            // Only with the history is it known whether the rest of the tasks' specs is that of the service.
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
         self.steps.push(Step {
             member: member_of(service),
             hosts: self.world.all_hosts(service).join(","),
             reasons,
-            notes: if action.is_active() { self.notes(service, target, credentials) } else { Vec::new() },
+            notes,
             effect,
             ..Step::new(&service.name, action, StepKind::Image(image))
         });
+    }
+
+    /// Returns the pace of a rollback, and how it is kept.
+    fn pace(&mut self, service: &Service, target: &EditableFields, step: &ImageStep) -> Option<Pace> {
+        let start_first = match self.options.replacing {
+            UpdateOrderOption::StartFirst if forbids_start_first(service).is_none() => Some(true),
+            UpdateOrderOption::StopFirst => Some(false),
+            _ => None,
+        };
+        let choice = PaceChoice { all_at_once: self.options.rollback.all_at_once, start_first };
+        let pace = Pace::of(service, self.world.tasks(&service.id), choice)?;
+        // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
+        let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
+            (CredentialOrigin::Previous, _) => true,
+            (CredentialOrigin::Stored, Ok(image)) => {
+                !self.has_login(&image.host) && self.facts.image(&image.text).known().is_some()
+            }
+            _ => false,
+        };
+        Some(pace.with_means(service, || is_previous_spec(service, target, step) && keeps_login()))
     }
 
     /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
@@ -160,14 +202,15 @@ impl Planner<'_> {
         let Some(image) = unit.image().filter(|_| unit.action != StepAction::None) else {
             return;
         };
-        let Some(service) = self.world.services.get(&image.service) else { return };
+        let Some(service) = self.subject(&image.service) else { return };
         // A task that stays needs no room beside it, as on the way back from an update that never found any. One that
         // fails makes room by itself.
         let state = self.world.state(&service.id);
         let fails = state.is_loop() || matches!(state, HealthState::Failing | HealthState::Paused);
         let target = redone(&service.places, &image.edits, &image.to.image);
-        let starts_first =
-            has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
+        let by_policy =
+            || has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
+        let starts_first = image.pace.map_or_else(by_policy, |pace| pace.start_first);
         let order = match (service.policy.start_first && starts_first, image.starts_first()) {
             _ if unit.effect.restarts == 0 || fails => ReplacementOrder::StopFirst,
             (true, _) => ReplacementOrder::StartFirst,
@@ -176,11 +219,22 @@ impl Planner<'_> {
         };
         let (back, restarts) = (self.kind == PlanKind::Rollback, unit.effect.restarts > 0);
         let update = PlannedUpdate { service, target: &target, order, back, restarts };
-        let found = check::planned_update::check(self.group, &update, self.world, loads);
-        self.findings.extend(found);
-        if restarts {
-            self.findings.extend(check::database_order::check(service, starts_first, self.world));
+        let mut found = check::planned_update::check(self.group, &update, self.world, loads);
+        found.extend(check::database_order::check(service, starts_first, self.world).filter(|_| restarts));
+        found.extend(self.stack_file_note(service, image));
+        if image.pace.is_some_and(|pace| pace.all_at_once) {
+            // The operator chose it, and a note says what it costs.
+            found.retain(|finding| !finding.is(Code::DangerousPolicy));
         }
+        self.findings.extend(found);
+    }
+
+    /// Says that the next deploy of a stack brings back the parts that a step restores.
+    fn stack_file_note(&self, service: &Service, step: &ImageStep) -> Option<Finding> {
+        step.restored_parts().filter(|_| service.label(STACK_IMAGE).is_some())?;
+        let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
+        let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
+        Some(finding.hint("`Y` in the console copies what to change there"))
     }
 
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
@@ -359,7 +413,8 @@ impl Planner<'_> {
     fn back_to_pin(&mut self, service: &Service, drift: &Drift) {
         if let Some(places) = drift.places.clone() {
             let source = CandidateSource::Pin(drift.key.clone());
-            return self.back_unit(service, &RollbackTarget { places, source, undoes: None, at: drift.right });
+            return self
+                .back_unit(service, &RollbackTarget { places, source, undoes: None, at: drift.right, revision: None });
         }
         let in_force = in_force(self.group, self.world);
         let floating = in_force.rules_for(self.group, service).floating.unwrap_or(false);
@@ -384,32 +439,22 @@ impl Planner<'_> {
         }
         self.pins_after = Some(text);
     }
+}
 
-    /// Adds these warnings for the steps that replace tasks.
-    pub(crate) fn other_causes(&mut self) {
-        let world = self.world;
-        for unit in self.steps.iter().filter(|step| step.effect.restarts > 0).filter_map(Step::image) {
-            let Some(service) = world.services.get(&unit.service) else { continue };
-            let is_rollback = self.kind == PlanKind::Rollback;
-            if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
-                self.wants.insert(FactQuery::Tasks(service.id.clone()));
-            }
-            let goes_back = is_rollback && !unit.keeps_image();
-            let about_target = || edit_since(world, service, unit).or_else(|| not_the_image(world, service));
-            self.findings.extend(other_edit(world, service, Some(unit)).or_else(|| goes_back.then(about_target)?));
-        }
-        // No plan is the way out of a rollout that such an edit has paused.
-        for finding in self.findings.iter_mut().filter(|finding| finding.is(Code::RolloutActive)) {
-            let Some(service) = finding.services.first().and_then(|name| world.service_named(name)) else { continue };
-            match world.other_edit(service).filter(|_| service.is_rollout_paused()) {
-                Some(edit) if finding.severity == Severity::Error => {
-                    finding.hint = format!("{} changed: {}", edited(&edit), way_out(service, &edit, false));
-                }
-                Some(_) => finding.hint.clear(),
-                None => {}
-            }
-        }
-    }
+/// Returns whether a step gives a service exactly the engine's previous spec.
+fn is_previous_spec(service: &Service, target: &EditableFields, step: &ImageStep) -> bool {
+    let Some(previous) = &service.previous else { return false };
+    let text = service.compared.as_ref().map_or(&service.template, |specs| &specs.previous.text);
+    let taken = |path: &str| {
+        let parts = step.parts.iter().flat_map(|parts| parts.others(true));
+        parts.filter(|part| part.key.path == path).count()
+    };
+    let is_restored = |part: &SpecDifference| part.is_in_template() || taken(&part.path) >= part.names.len().max(1);
+    (&previous.image, &previous.platforms.value, previous.force_count())
+        == (&target.image, &target.platforms.value, target.force_count())
+        && step.restore().map_or(Some(&service.template), |restore| restore.to.copy.text.as_ref()) == Some(text)
+        && service.previous_differs.iter().all(is_restored)
+        && step.edits.iter().all(|edit| edit.path != UPDATE_POLICY)
 }
 
 /// Counts the tasks that restart and that stay: a task stays if it runs and matches the target.
@@ -453,79 +498,4 @@ pub(crate) fn number(value: Option<&serde_json::Value>) -> u64 {
 fn once_more(now: &EditableFields) -> EditableFields {
     let count = super::planning::number(now.force.value.as_ref());
     EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
-}
-
-/// Warns about an edit of more than the image after which a service has not run well; `unit` is what the plan does to it.
-pub(crate) fn other_edit(world: &World, service: &Service, unit: Option<&ImageStep>) -> Option<Finding> {
-    let edit = world.other_edit(service)?;
-    let effect = unit.map_or_else(|| "no image rollback undoes that".to_owned(), |_| risk(world, service));
-    let message = format!("{} changed, and no task is known to have run well since; {effect}", edited(&edit));
-    Some(warning(Code::OtherEdit, service, message, way_out(service, &edit, unit.is_some())))
-}
-
-/// Warns about a rollback to an image that ran with another template than the present one.
-fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
-    let edit = world.edit_since(service, &step.to.image)?;
-    let message =
-        format!("{} changed since {} ran; {}", edited(&edit), clean(&short(&step.to.image)), risk(world, service));
-    let hint = if edit.docker_undoes {
-        way_out(service, &edit, true)
-    } else {
-        "make sure that this image works with it, or restore both with `docker service update`".to_owned()
-    };
-    Some(warning(Code::OtherEdit, service, message, hint))
-}
-
-fn edited(edit: &OtherEdit) -> String {
-    if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
-}
-
-/// Describes what a plan that leaves the edit in place may do to a service.
-fn risk(world: &World, service: &Service) -> String {
-    match world.health(&service.id).map_or(0, |health| health.running) {
-        0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
-        1 => "this plan does not undo that, and may cost the only running task".to_owned(),
-        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
-    }
-}
-
-/// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
-fn way_out(service: &Service, edit: &OtherEdit, is_posted: bool) -> String {
-    let rollback = format!("`docker service rollback {}` undoes that edit", quoted(&service.name));
-    match (edit.docker_undoes, is_posted) {
-        (true, true) => format!("{rollback}, but not after this plan is applied"),
-        (true, false) => rollback,
-        (false, _) => {
-            "undo that edit with `docker service update`, or deploy the earlier stack file: Docker's previous \
-                       spec is no way back"
-                .to_owned()
-        }
-    }
-}
-
-/// Warns about a rollback of a service in trouble whose image runs well in some of its tasks.
-fn not_the_image(world: &World, service: &Service) -> Option<Finding> {
-    let state = world.state(&service.id);
-    // A rollout of the image that has not ended is reason enough to go back.
-    let is_over = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
-    let is_rolling_out = service.update.as_ref().is_some_and(|update| !is_over(&update.state))
-        && service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
-    let lacks_tasks = state.is_trouble() || state == HealthState::Starting;
-    if !lacks_tasks || is_rolling_out {
-        return None;
-    }
-    let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
-    let message = format!(
-        "{} runs well in {good} {}, so the image may not be the cause; this plan replaces {} too",
-        clean(&short(service.image())),
-        plural(good, "task"),
-        if good == 1 { "it" } else { "them" }
-    );
-    let group = quoted(&GroupKey::of(service).to_string());
-    let hint = format!("find the cause first: `l` shows the logs, `pinnace status {group}` the last error");
-    Some(warning(Code::NotTheImage, service, message, hint))
-}
-
-fn warning(code: Code, service: &Service, message: String, hint: String) -> Finding {
-    Finding::new(Severity::Warning, code, member_of(service), message).hint(hint).on([service.name.clone()])
 }

@@ -1,33 +1,34 @@
 //! Rollback plans: their steps and their pins.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use super::planning::other_edit;
+use super::other_causes::other_edit;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
-    CandidateSource, RollbackTarget, RunVerdict, TargetSearch, claimed_by, describe_edits, earlier, evidence, in_force,
-    is_known_beside_journal, journal_way, queries, steps, undoes_rollback, way_back,
+    CandidateSource, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
+    is_known_beside_journal, queries, steps, undoes_rollback,
 };
 use crate::id::ChangeId;
-use crate::image::{Digest, ImageRef};
-use crate::image_tag::constancy;
+use crate::image::ImageRef;
 use crate::pins::{PinDoc, PinScope, means};
 use crate::plan::planner::Planner;
-use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, Target};
+use crate::plan::steps::revision::planning::is_last_resort;
+use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target};
 use crate::registry::FactQuery;
-use crate::swarm::{GroupKind, STACK_IMAGE, Service, SpecDifference, member_of};
+use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, SpecDifference, member_of};
 use crate::{check, pins};
-
-/// The time within which updates of several services count as one, such as those of a stack deploy.
-const TOGETHER: Duration = Duration::from_secs(600);
 
 /// Warns about a rollback to an image that is not known to have run in the service.
 fn not_known_to_run(case: &ImageCheckInput<'_>) -> Finding {
     let message = format!("{} is not known to have run here", case.image.short(false));
     case.all(Severity::Warning, Code::NotKnownToRun, message)
         .hint("choose an image that ran (`B`), or make sure of this one: `h` shows the history, `l` the logs")
+}
+
+/// Says which parts a rollback leaves as they are.
+fn stays(parts: &StepParts) -> Option<String> {
+    Some(parts.describe(false)).filter(|words| !words.is_empty()).map(|words| format!("stays as it is now: {words}"))
 }
 
 impl Planner<'_> {
@@ -42,13 +43,14 @@ impl Planner<'_> {
             // What others deployed and a console saw running is a proof like any other.
             self.wants.insert(FactQuery::ExternalDeploys(self.group.clone()));
         }
-        let ways = match to {
+        let mut ways = match to {
             Some(RollbackChoice::Change(change)) => self.before_change(scope, change),
             Some(RollbackChoice::Image(text)) => self.chosen(scope, text),
-            None => self.immediately_before(scope),
+            Some(RollbackChoice::Revision(id)) => self.named_revision(scope, id),
+            None => self.default_targets(scope),
         };
         for (service, way) in &ways {
-            if to.is_none() {
+            if to.is_none() && way.places.image != service.image() {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
             }
             self.back_unit(service, way);
@@ -59,74 +61,174 @@ impl Planner<'_> {
             let is_left = |service: &&Service| scope.holds(service) && ways.iter().all(|(one, _)| one.id != service.id);
             let left = world.members(self.group).filter(is_left);
             self.findings.extend(left.filter_map(|service| other_edit(world, service, None)));
+            if let ([service], []) = (self.in_scope(scope).as_slice(), ways.as_slice()) {
+                self.offer_parts(service);
+            }
+            self.join_failing();
         }
+        self.check_choices();
+        // A pin goes back only with its image.
+        let keeps_image = |service: &Service| {
+            self.steps.iter().filter_map(Step::image).any(|step| step.service == service.id && step.keeps_image())
+        };
+        ways.retain(|(service, _)| !keeps_image(service));
         self.pins_back(&ways);
     }
 
-    pub(crate) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
-        let text = &way.places.image;
-        let past = evidence(self.world, self.group, service, text);
-        let reason = way.describe(&past);
-        let Ok(image) = ImageRef::parse(text) else {
-            return self.push(service, &service.places.clone(), StepAction::Blocked, vec![reason]);
+    /// Lists the parts that changed in a service without an earlier image. None of them is taken unless the operator says so.
+    fn offer_parts(&mut self, service: &Service) {
+        if !self.world.knows_history(&service.id) {
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
+        let way = RollbackTarget {
+            places: service.places.clone(),
+            source: CandidateSource::Now,
+            undoes: None,
+            at: None,
+            revision: None,
         };
-        let fact = self.facts.image(&image.text);
+        let Some(chosen) = self.choose_parts(service, &way) else { return };
+        let is_moot = |finding: &Finding| {
+            finding.subject == service.name && (finding.is(Code::NoWayBack) || finding.is(Code::NothingToDo))
+        };
+        if chosen.parts.restore.is_some() {
+            self.findings.retain(|finding| !is_moot(finding));
+        } else if let Some(finding) = self.findings.iter_mut().find(|finding| finding.is(Code::NoWayBack)) {
+            finding.hint = format!("{} changed: `space` (`--with all`) takes that back", chosen.parts.describe(false));
+        }
+        let reasons = stays(&chosen.parts).into_iter().collect();
+        self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
+    }
+
+    /// Marks the steps that are posted one after another and watched together: in an incident, all but those of databases.
+    fn join_failing(&mut self) {
+        let world = self.world;
+        let joins = |step: &Step| {
+            let service =
+                step.image().filter(|image| image.pace.is_some()).and_then(|image| world.services.get(&image.service));
+            service
+                .filter(|service| Database::of(service).is_none())
+                .map(|service| world.state(&service.id).is_trouble())
+        };
+        let troubled: Vec<bool> = self.steps.iter().filter_map(joins).collect();
+        if troubled.len() > 1 && troubled.contains(&true) && self.options.order.is_empty() {
+            for step in self.steps.iter_mut().filter(|step| joins(step).is_some()) {
+                step.image_mut()
+                    .and_then(|image| image.pace.as_mut())
+                    .into_iter()
+                    .for_each(|pace| pace.together = true);
+            }
+        }
+    }
+
+    /// Plans the rollback of one service.
+    pub(crate) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
+        let chosen = self.choose_parts(service, way);
+        let places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
+        let past = evidence(self.world, self.group, service, &places.image);
+        let mut reasons = vec![way.describe(&past)];
+        let Ok(image) = ImageRef::parse(&places.image) else {
+            return self.push(service, &service.places.clone(), StepAction::Blocked, reasons);
+        };
+        let unknown = past.verdict == RunVerdict::NotKnown;
+        // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
+        let is_update =
+            way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));
+        let keeps_image = chosen.is_some() && places.image == service.image();
+        let unchecked = if keeps_image { None } else { self.check_image(service, way, &image) };
+        self.check_revision(service, way, keeps_image || !unknown);
+        reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
+        if way.source == CandidateSource::EnginePrevious {
+            // A stack deploy writes the image into a label too.
+            let is_listed =
+                |path: &str| chosen.iter().flat_map(|chosen| &chosen.parts.list).any(|part| part.key.path == path);
+            let is_news = |part: &&SpecDifference| {
+                !part.is_in_template() && part.names != [STACK_IMAGE] && !is_listed(&part.path)
+            };
+            let others: Vec<SpecDifference> = service.previous_differs.iter().filter(is_news).cloned().collect();
+            if !others.is_empty() {
+                reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
+            }
+        }
+        let action = if is_update { StepAction::Update } else { StepAction::Rollback };
+        self.push_with_parts(service, &places, action, reasons, chosen);
+        if let Some(unit) =
+            self.steps.last_mut().filter(|unit| unit.action != StepAction::None).and_then(Step::image_mut)
+        {
+            unit.unchecked = unchecked;
+            let undoes_image = !keeps_image && undoes_rollback(self.world, self.group, service, &places.image);
+            // The change that is named was a rollback if it restored a revision.
+            let of_change =
+                way.undoes.as_ref().and_then(|change| self.world.history(self.group).find(change)?.record.as_ref());
+            let undone = of_change.and_then(|record| record.plan.image_update(&service.id)).map(|placed| placed.image);
+            unit.undoes_rollback =
+                undoes_image || undone.is_some_and(|step| step.restore().is_some() && !step.undoes_rollback);
+        }
+    }
+
+    /// Adds the findings about the image of a rollback; returns why no registry confirms it, if none does.
+    fn check_image(&mut self, service: &Service, way: &RollbackTarget, image: &ImageRef) -> Option<String> {
+        let (world, facts) = (self.world, self.facts);
+        let (fact, past) = (facts.image(&image.text), evidence(world, self.group, service, &image.text));
         if !fact.answered() {
             self.wants.insert(FactQuery::Image(image.text.clone()));
         }
-        if image.digest.is_none()
-            && let Some(fact) = fact.known()
-        {
+        if let Some(fact) = fact.known().filter(|_| image.digest.is_none()) {
             let message = format!(
                 "rolls back to a tag without a digest: a node that pulls it gets what the tag names now, @{}",
                 fact.digest.short()
             );
             self.findings.push(Finding::new(Severity::Info, Code::RunsByTag, service.name.clone(), message));
         }
-        let in_force = in_force(self.group, self.world);
-        let unknown = past.verdict == RunVerdict::NotKnown;
-        let is_new = way.source == CandidateSource::Registry;
-        let never_ran = is_new || unknown;
-        // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
-        let is_update = is_new || (unknown && matches!(way.source, CandidateSource::Pin(_)));
+        let in_force = in_force(self.group, world);
+        let has_run = way.revision.as_ref().is_some_and(|revision| revision.verdict == RunVerdict::Ran);
+        let unknown = past.verdict == RunVerdict::NotKnown && !has_run && !self.has_nothing_to_lose(service, way);
         // In another instance it runs on other data: the checks apply as for a new image.
-        let by = if never_ran || past.in_sibling { ImageCheckReason::Pin(&in_force) } else { ImageCheckReason::Back };
-        let (world, facts) = (self.world, self.facts);
-        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image: &image, by };
+        let is_new = way.source == CandidateSource::Registry || unknown || past.in_sibling;
+        let by = if is_new { ImageCheckReason::Pin(&in_force) } else { ImageCheckReason::Back };
+        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image, by };
         let mut found = check::about_image(&case);
         if way.source != CandidateSource::Registry {
-            if unknown {
-                found.push(not_known_to_run(&case));
-            }
-            found.extend(check::failed_before(&case));
+            found.extend(unknown.then(|| not_known_to_run(&case)));
+            found.extend(check::failed_before(&case).into_iter().filter(|_| !has_run));
             // A tag that was chosen from the registry's list is nobody's claim.
-            self.check_provenance(service, &image);
+            self.check_provenance(service, image);
         }
         let unchecked = found.iter().any(|finding| finding.is(Code::NotVerified));
-        let unchecked =
-            fact.failed().filter(|_| unchecked).map(|why| check::rollback_without_registry::reason(&image, why));
         self.findings.extend(found);
         if fact.failed().is_some() {
-            // Without the registry's answer, the service's history decides whether a rollback to this image
-            // is allowed.
+            // Without the registry's answer, the service's history decides whether a rollback to this image is allowed.
             self.wants.extend(self.unread(service));
         }
-        let mut reasons = vec![reason];
-        if way.source == CandidateSource::EnginePrevious {
-            // An edit of the task template has a warning, and a stack deploy writes the image into a label too.
-            let is_news = |part: &&SpecDifference| !part.is_in_template() && part.names != [STACK_IMAGE];
-            let others: Vec<SpecDifference> = service.previous_differs.iter().filter(is_news).cloned().collect();
-            if !others.is_empty() {
-                reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
+        fact.failed().filter(|_| unchecked).map(|why| check::rollback_without_registry::reason(image, why))
+    }
+
+    /// Returns whether going to the previous spec without proof risks nothing: no task runs well, and there is no data.
+    fn has_nothing_to_lose(&self, service: &Service, way: &RollbackTarget) -> bool {
+        is_last_resort(way) && self.world.runs_well_in(service) == 0 && Database::of(service).is_none()
+    }
+
+    /// Says that a revision is not known to have run, or failed. `is_unsaid` is unset if a warning about its image says so.
+    fn check_revision(&mut self, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
+        let (severity, code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {
+            _ if self.has_nothing_to_lose(service, way) => (
+                Severity::Info,
+                Code::NotKnownToRun,
+                "nothing shows any more whether the previous spec worked; if it did not, the copy of what did is gone",
+            ),
+            Some(RunVerdict::NotKnown) if is_unsaid => {
+                (Severity::Warning, Code::NotKnownToRun, "this revision is not known to have run")
             }
-        }
-        self.push(service, &way.places, if is_update { StepAction::Update } else { StepAction::Rollback }, reasons);
-        if let Some(unit) =
-            self.steps.last_mut().filter(|unit| unit.action != StepAction::None).and_then(Step::image_mut)
-        {
-            unit.unchecked = unchecked;
-            unit.undoes_rollback = undoes_rollback(self.world, self.group, service, text);
-        }
+            Some(RunVerdict::FailedHere) => (Severity::Warning, Code::FailedHere, "this revision failed here before"),
+            _ => return,
+        };
+        let hint = if severity == Severity::Info {
+            ""
+        } else {
+            "make sure of it: `B` lists the revisions, `l` shows the logs"
+        };
+        self.findings
+            .push(Finding::new(severity, code, member_of(service), message).hint(hint).on([service.name.clone()]));
     }
 
     pub(crate) fn in_scope<'b>(&self, scope: &'b Scope) -> Vec<Service>
@@ -134,190 +236,6 @@ impl Planner<'_> {
         Self: 'b,
     {
         self.world.members(self.group).filter(|service| scope.holds(service)).cloned().collect()
-    }
-
-    /// Returns the targets that ran immediately before what runs now.
-    ///
-    /// Of several services, only those that were changed together are rolled back: those of the newest
-    /// change that is still in effect, else those in trouble, else those of the newest update.
-    fn immediately_before(&mut self, scope: &Scope) -> Vec<(Service, RollbackTarget)> {
-        if let Scope::Services(names) = scope {
-            // Each of them was chosen, whatever changed last in the others.
-            let each = names.iter().flat_map(|name| self.immediately_before(&Scope::Service(name.clone())));
-            let found: Vec<_> = each.collect();
-            self.join_no_way_back(!found.is_empty());
-            return found;
-        }
-        let services = self.in_scope(scope);
-        let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
-        let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
-        let mut others: Vec<Service> = Vec::new();
-        for service in services {
-            match journal_way(self.world, self.facts, self.group, &service) {
-                Ok(Some(TargetSearch::Found(way))) => {
-                    let seq = way.undoes.as_ref().map_or(0, |change| self.seq(change));
-                    ways.push((seq, service, *way));
-                }
-                Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
-                    stands.insert(self.seq(&change), change);
-                }
-                Ok(_) => others.push(service),
-                Err(change) => {
-                    self.wants.insert(FactQuery::Record(change));
-                }
-            }
-        }
-        let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
-        let newest_back = stands.keys().next_back().copied().unwrap_or(0);
-        if newest > newest_back {
-            return ways
-                .into_iter()
-                .filter(|(seq, ..)| *seq == newest)
-                .map(|(_, service, way)| (service, way))
-                .collect();
-        }
-        if newest_back > 0 && !others.iter().any(|service| self.in_trouble(service)) {
-            others.clear();
-        }
-        let (found, no_way) = self.outside_the_journal(others);
-        if found.is_empty() && self.wants.is_empty() {
-            self.nowhere(scope, stands.values().next_back(), &no_way);
-        }
-        found
-    }
-
-    fn seq(&self, change: &ChangeId) -> u64 {
-        self.world.history(self.group).find(change).map_or(0, |entry| entry.slot.seq)
-    }
-
-    /// Returns targets from the engine's previous spec or from old tasks, and the names of the services
-    /// without a target.
-    fn outside_the_journal(&mut self, services: Vec<Service>) -> (Vec<(Service, RollbackTarget)>, Vec<String>) {
-        let (mut ways, mut no_way) = (Vec::new(), Vec::new());
-        for service in services {
-            match way_back(self.world, self.facts, self.group, &service) {
-                TargetSearch::Found(way) => ways.push((service, *way)),
-                TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
-            }
-        }
-        let troubled: Vec<_> = ways.iter().filter(|(service, _)| self.in_trouble(service)).cloned().collect();
-        if !troubled.is_empty() {
-            return (troubled, no_way);
-        }
-        let last = ways.iter().filter_map(|(_, way)| way.at).max();
-        ways.retain(|(_, way)| match (way.at, last) {
-            (Some(at), Some(last)) => last.since(at) < TOGETHER,
-            _ => true,
-        });
-        (ways, no_way)
-    }
-
-    fn in_trouble(&self, service: &Service) -> bool {
-        self.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
-    }
-
-    fn nowhere(&mut self, scope: &Scope, stands: Option<&ChangeId>, no_way: &[String]) {
-        let subject = match scope {
-            Scope::Group => self.group.to_string(),
-            Scope::Member(name) | Scope::Service(name) => name.clone(),
-            Scope::Services(names) => names.iter().cloned().collect::<Vec<_>>().join(", "),
-        };
-        let finding = if let Some(change) = stands {
-            Finding::new(
-                Severity::Info,
-                Code::NothingToDo,
-                subject,
-                format!("nothing to do: the newest change, {change}, already rolled back and is in force"),
-            )
-            .hint("choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them")
-        } else {
-            let what = if no_way.is_empty() {
-                "no such service".to_owned()
-            } else {
-                format!("no earlier image is known to have run well in {}", no_way.join(", "))
-            };
-            Finding::new(Severity::Info, Code::NoWayBack, subject, format!("nothing to do: {what}"))
-                .hint("`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run")
-        };
-        self.findings.push(finding);
-    }
-
-    /// Joins the findings about chosen services without a way back into one; `others_go` is set if others have one.
-    fn join_no_way_back(&mut self, others_go: bool) {
-        let world = self.world;
-        let is_joined = |one: &Finding| one.is(Code::NoWayBack) && world.service_named(&one.subject).is_some();
-        let (without, rest) = std::mem::take(&mut self.findings).into_iter().partition(is_joined);
-        self.findings = rest;
-        let without: Vec<Finding> = without;
-        let Some(hint) = without.first().map(|one| one.hint.clone()) else { return };
-        let names = without.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>().join(", ");
-        let outcome = if others_go { "left out" } else { "nothing to do" };
-        let message = format!("{outcome}: no earlier image is known to have run well in {names}");
-        self.findings.push(Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), message).hint(hint));
-    }
-
-    /// Returns the targets that restore the state before a chosen change.
-    fn before_change(&mut self, scope: &Scope, change: &ChangeId) -> Vec<(Service, RollbackTarget)> {
-        let history = self.world.history(self.group);
-        let Some(entry) = history.find(change) else {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::NoWayBack,
-                change.to_string(),
-                format!("{} has no change with this id", self.group),
-            );
-            self.findings.push(finding.hint("run `pinnace history` to list the changes"));
-            return Vec::new();
-        };
-        let mut ways = Vec::new();
-        for service in self.in_scope(scope) {
-            let (steps, wants) = steps(self.world, self.group, &service);
-            self.wants.extend(wants);
-            let step = steps.into_iter().find(|step| step.entry.slot.change == entry.slot.change);
-            if let Some(step) = step.filter(|step| step.before.image != service.image()) {
-                let (at, change) = (step.at(), entry.slot.change.clone());
-                let source = CandidateSource::Change(change.clone());
-                ways.push((service, RollbackTarget { places: step.before, source, undoes: Some(change), at }));
-            }
-        }
-        ways
-    }
-
-    /// Returns the targets for a named image: one of a service's history, or a tag of its repository.
-    fn chosen(&mut self, scope: &Scope, text: &str) -> Vec<(Service, RollbackTarget)> {
-        let mut ways = Vec::new();
-        for service in self.in_scope(scope) {
-            let all = earlier(self.world, self.group, &service, self.facts, self.now);
-            let found = all.into_iter().find(|one| one.is_meant(text));
-            self.wants.extend(self.unread(&service));
-            match found {
-                Some(one) if one.is_now => {}
-                Some(one) => {
-                    let (places, source, at) = (one.places, one.source, one.last);
-                    ways.push((service, RollbackTarget { places, source, undoes: None, at }));
-                }
-                None => self.wants.extend(self.tags_to_read(&service, text)),
-            }
-        }
-        if ways.is_empty() && self.wants.is_empty() && !self.refuses_as_ambiguous(text) {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::NoWayBack,
-                text.to_owned(),
-                "no service that has another image now is known to have run it, and no change has this id",
-            );
-            self.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
-        }
-        ways
-    }
-
-    /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
-    pub(crate) fn refuses_as_ambiguous(&mut self, text: &str) -> bool {
-        let Err(several) = crate::journal::find_change([self.world.history(self.group)], text) else { return false };
-        let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
-        self.findings.push(finding.hint("name one by its whole id"));
-        true
     }
 
     /// Returns the look-ups that are still needed to know how an image fared in a service; tag lists are
@@ -331,18 +249,6 @@ impl Planner<'_> {
     /// Returns the look-ups of records that are still needed to know the changes of a service.
     pub(crate) fn unread_steps(&self, service: &Service) -> BTreeSet<FactQuery> {
         steps(self.world, self.group, service).1
-    }
-
-    /// Returns the look-ups of tag lists that may contain an image that is not known yet; empty if the text
-    /// is a digest or a floating tag.
-    fn tags_to_read(&self, service: &Service, text: &str) -> BTreeSet<FactQuery> {
-        let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
-        if Digest::parse(text).is_some() || text.starts_with('@') || constancy(tag).floats() {
-            return BTreeSet::new();
-        }
-        let mut wants = queries(self.world, self.group, service, self.facts);
-        wants.retain(|want| matches!(want, FactQuery::Tags(_)));
-        wants
     }
 
     /// Sets the pin document that goes with the targets: the one before the change that is rolled back,

@@ -45,7 +45,7 @@ impl<'a> Planner<'a> {
         let entry = match to {
             Some(RollbackChoice::Change(change)) => history.find(change),
             Some(RollbackChoice::Image(text)) if self.refuses_as_ambiguous(text) => return,
-            Some(RollbackChoice::Image(text)) => history.find(text),
+            Some(RollbackChoice::Image(text) | RollbackChoice::Revision(text)) => history.find(text),
             None => history.newest_ended(),
         };
         let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {

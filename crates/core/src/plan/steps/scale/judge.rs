@@ -92,6 +92,7 @@ mod tests {
             direction: Direction::Forward,
             target: IMAGE,
             scaling: Some(ReplicaChange { from, to, slots: &slots }),
+            restores: false,
             known: &BTreeSet::new(),
             since: Some(crate::time::Time(sample::NOW.0 - 60_000)),
             waited: Duration::from_secs(10),

@@ -2,7 +2,8 @@
 //!
 //! The fence posts the spec exactly as it was read, at the index that was read, until the index has moved past that of the POST,
 //! which can then never be carried out. This restarts no task, except during a rollout: a paused one would resume, so it is left
-//! as it is, and a running one is waited for. A job would run again, so it is left as it is too.
+//! as it is, and a running one is waited for. A job would run again, so it is left as it is too. Like any write,
+//! the fence overwrites the previous spec.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use pinnace_core::change::EditedFieldsState;
 use pinnace_core::check::planned_update::one_shot;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::EditedObject;
-use pinnace_core::swarm::UpdateState;
+use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
 
 /// The maximum number of fencing writes.
 const TRIES: u32 = 100;
@@ -37,6 +38,13 @@ pub(super) async fn fence<K: SpecEditor>(
         if let Some(why) = not_to_be_fenced(&run.cluster.docker, revision.object()).await {
             return Err(LeaseLost::Stuck(format!("{} {why}; the change stays unfinished", turn.step.name)));
         }
+        if !run.is_acknowledged && drops_last_copy(run, turn).await {
+            let (name, change) = (&turn.step.name, &run.record.change);
+            return Err(LeaseLost::Stuck(format!(
+                "ruling out the update of {name} would drop the engine's last copy of the revision that worked: \
+                 `pinnace resume {change} --continue` restores it, and `--ack` gives it up"
+            )));
+        }
         if tries > TRIES {
             return Err(LeaseLost::Stuck("no write was answered: an earlier update may still take effect".into()));
         }
@@ -57,10 +65,7 @@ pub(super) async fn fence<K: SpecEditor>(
 /// Either the POST was never carried out and cannot be any more, so the step is as before. Or it was carried out, the update
 /// failed, and the engine rolled back: the update status shows this, as any other post would have cleared it.
 fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepState> {
-    let engine_went_back = matches!(
-        rollout(revision.object()),
-        Some(UpdateState::RollbackStarted | UpdateState::RollbackPaused | UpdateState::RollbackCompleted)
-    );
+    let engine_went_back = revision.object().engine_went_back();
     match revision.fields(turn) {
         EditedFieldsState::Target => None,
         EditedFieldsState::Diverged => Some(StepState::Superseded),
@@ -69,6 +74,23 @@ fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepStat
         }
         EditedFieldsState::Origin => Some(StepState::Failed),
     }
+}
+
+/// Returns whether a fence would overwrite the previous spec while no running task has the revision that a step restores from it.
+async fn drops_last_copy(run: &ChangeRun, turn: Turn<'_>) -> bool {
+    let Some(step) = turn.step.image() else { return false };
+    let Some(copy) = step.parts.as_ref().and_then(|parts| parts.needed(turn.direction)) else { return false };
+    let docker = &run.cluster.docker;
+    let (now, tasks) = tokio::join!(
+        docker.get_for_update(&step.service),
+        docker.tasks(TaskFilter::History(std::slice::from_ref(&step.service)))
+    );
+    let keeps_it = |task: &Task| {
+        task.state == TaskState::Running
+            && task.parts.as_ref().is_some_and(|all| PartsHash::of(&all.parts) == copy.template)
+    };
+    now.map_or(true, |now| now.previous_has(copy))
+        && !(copy.outer.is_none() && tasks.is_ok_and(|tasks| tasks.iter().any(keeps_it)))
 }
 
 fn rollout(object: EditedObject<'_>) -> Option<&UpdateState> {

@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
 
-use self::watch::{Watch, WatchEnd, converge};
+use self::watch::{Posted, Watch, WatchEnd, converge};
 use super::{Driver, Turn};
-use crate::docker::{Docker, DockerError, SpecEditState, UpdateCredentials};
+use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, has_target};
-use pinnace_core::journal::{Direction, StepState, UpdateIntent};
+use pinnace_core::journal::{Direction, StepState, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{EditedObject, SpecEdit, Step};
 use pinnace_core::problem::Problem;
 use pinnace_core::swarm::UntouchedHash;
@@ -38,12 +38,17 @@ pub(super) trait Revision: Sized + Send + Sync {
 
     fn read(docker: &Docker, id: &Self::Id) -> impl Future<Output = Result<Self, DockerError>> + Send;
 
+    /// Returns the object as it would be without the temporary policies of a change.
+    fn behind(self, _: &[TemporaryPolicy]) -> Self {
+        self
+    }
+
     /// Posts the spec that was read, with the step's edits, at the version that was read.
     fn post(
         &self,
         docker: &Docker,
         turn: Turn<'_>,
-        auth: &UpdateCredentials,
+        prepared: &Preparation,
     ) -> impl Future<Output = Result<(), DockerError>> + Send;
 
     /// Posts the unchanged spec at the version that was read, which only moves the version.
@@ -51,7 +56,7 @@ pub(super) trait Revision: Sized + Send + Sync {
 
     fn index(&self) -> u64;
 
-    fn edit_state(&self, edits: &[SpecEdit]) -> SpecEditState;
+    fn state(&self, step: &Step) -> SpecEditState;
 
     /// Returns the hash of the rest of the spec as it was before these edits.
     fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash;
@@ -60,7 +65,7 @@ pub(super) trait Revision: Sized + Send + Sync {
 
     /// Returns the state of the edited fields, relative to the direction of a step.
     fn fields(&self, turn: Turn<'_>) -> EditedFieldsState {
-        match (self.edit_state(turn.step.edits()), turn.direction) {
+        match (self.state(turn.step), turn.direction) {
             (SpecEditState::Diverged, _) => EditedFieldsState::Diverged,
             (SpecEditState::After, Direction::Forward) | (SpecEditState::Before, Direction::Back) => {
                 EditedFieldsState::Target
@@ -130,7 +135,18 @@ pub(super) trait SpecEditor: Sync {
         _: Turn<'_>,
         _: &Self::Revision,
     ) -> impl Future<Output = Result<Preparation, Problem>> + Send {
-        ready(Ok(Preparation { auth: UpdateCredentials::Stored, known: BTreeSet::new() }))
+        ready(Ok(Preparation::new(UpdateCredentials::Stored, BTreeSet::new())))
+    }
+
+    /// Builds the update for the version that was read, if it is more than the step's edits.
+    fn compose(
+        &self,
+        _: &ChangeRun,
+        _: Turn<'_>,
+        _: &Self::Revision,
+        _: &Preparation,
+    ) -> Result<Option<PacedUpdate>, Problem> {
+        Ok(None)
     }
 
     /// Starts the watch. `known` holds the tasks from before the update, if this process posted it.
@@ -162,6 +178,16 @@ pub(super) struct Preparation {
     pub auth: UpdateCredentials,
     /// The ids of the service's tasks before the update.
     pub known: BTreeSet<String>,
+    /// The copy of the revision that the step restores.
+    pub source: Option<SourceSpec>,
+    /// From [`SpecEditor::compose`], for the version that was read last.
+    pub update: Option<PacedUpdate>,
+}
+
+impl Preparation {
+    pub fn new(auth: UpdateCredentials, known: BTreeSet<String>) -> Self {
+        Self { auth, known, source: None, update: None }
+    }
 }
 
 /// The state of an object after the attempts to post a step's edits.
@@ -178,7 +204,7 @@ enum UpdateResult {
 
 impl<K: SpecEditor> Driver for K {
     fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
-        act(self, run, turn).boxed()
+        async move { act(run, &[(self, turn)]).await }.boxed()
     }
 
     fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
@@ -206,14 +232,32 @@ async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<
         read => read?,
     };
     let edited = || format!("another client edited {noun} {name}");
-    let is_before = now.edit_state(step.edits()) == SpecEditState::Before;
+    let is_before = now.state(step) == SpecEditState::Before;
     if is_before && !now.has_planned_rest(step) {
         return Ok(Some(edited()));
     }
     Ok(SpecEditor::moved(kind, &now, name, is_before).or_else(|| (!is_before).then(edited)))
 }
 
-async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
+/// Posts steps one after another, and watches them together. An order lets those end that were posted.
+pub(super) async fn act<K: SpecEditor>(run: &mut ChangeRun, steps: &[(&K, Turn<'_>)]) -> Result<(), LeaseLost> {
+    let mut posted = Vec::new();
+    for (kind, turn) in steps {
+        posted.extend(begin(*kind, run, *turn).await?);
+        run.take_orders();
+        if run.progress.order.is_some() || run.progress.going_back || run.doubt.is_some() {
+            break;
+        }
+    }
+    converge(run, posted).await
+}
+
+/// Gets the edits of a step into the spec; returns it if it has to be watched.
+async fn begin<'a, K: SpecEditor>(
+    kind: &'a K,
+    run: &mut ChangeRun,
+    turn: Turn<'a>,
+) -> Result<Option<Posted<'a, K>>, LeaseLost> {
     let Turn { at, direction, .. } = turn;
     let mut posted = if let Some(problem) = kind.verify(run, turn).await? {
         UpdateResult::Refused(problem)
@@ -229,14 +273,14 @@ async fn act<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Re
         run.doubt = None;
     }
     let (problem, state) = match posted {
-        UpdateResult::Stopped => return Ok(()),
-        UpdateResult::Applied(known) => return converge(kind, run, turn, known).await,
+        UpdateResult::Stopped => return Ok(None),
+        UpdateResult::Applied(known) => return Ok(Some(Posted { kind, turn, known })),
         UpdateResult::Superseded(problem) => (problem, StepState::Superseded),
         UpdateResult::Refused(problem) if direction == Direction::Forward => (problem, StepState::RolledBack),
         UpdateResult::Refused(problem) => (problem, StepState::Failed),
     };
     run.fail(at, problem);
-    run.mark(at, state, None).await
+    run.mark(at, state, None).await.map(|()| None)
 }
 
 /// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
@@ -273,12 +317,9 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         if let Some(problem) = kind.forbids(run, turn, &revision).await? {
             return Ok(UpdateResult::Refused(problem));
         }
-        let prepared = match ready.take() {
-            Some(prepared) => tokio::time::sleep(RETRY).map(|()| prepared).await,
-            None => match kind.prepare(run, turn, &revision).await {
-                Ok(prepared) => prepared,
-                Err(problem) => return Ok(UpdateResult::Refused(problem)),
-            },
+        let prepared = match prepare(kind, run, turn, &revision, ready.take()).await {
+            Ok(prepared) => prepared,
+            Err(problem) => return Ok(UpdateResult::Refused(problem)),
         };
         let intent = UpdateIntent { unit: at, index: revision.index(), direction };
         run.mark(at, state, Some(intent)).await?;
@@ -286,7 +327,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Update, direction });
         }
         tries += 1;
-        if let Err(fault) = post(run, turn, &revision, &prepared.auth).await? {
+        if let Err(fault) = post(run, turn, &revision, &prepared).await? {
             if fault.is_final() {
                 let hint = "read the message: the engine refused the update; nothing was changed";
                 return Ok(UpdateResult::Refused(Problem::new(fault.to_string(), hint)));
@@ -302,16 +343,35 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
     Ok(UpdateResult::Applied(ready.map(|ready| ready.known)))
 }
 
+/// Prepares an attempt to post, from the one before if there was one. The next write of the slot names its temporary policy.
+async fn prepare<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    turn: Turn<'_>,
+    revision: &K::Revision,
+    before: Option<Preparation>,
+) -> Result<Preparation, Problem> {
+    let mut prepared = match before {
+        Some(prepared) => tokio::time::sleep(RETRY).map(|()| prepared).await,
+        None => kind.prepare(run, turn, revision).await?,
+    };
+    prepared.update = kind.compose(run, turn, revision, &prepared)?;
+    let policy = prepared.update.as_ref().and_then(|update| update.policy.clone());
+    let policy = policy.filter(|policy| !run.policies.contains(policy));
+    run.policies.extend(policy);
+    Ok(prepared)
+}
+
 /// Posts an update, after checking that the lease is fresh: no other step may come between the two.
 async fn post(
     run: &mut ChangeRun,
     turn: Turn<'_>,
     revision: &impl Revision,
-    auth: &UpdateCredentials,
+    prepared: &Preparation,
 ) -> Result<Result<(), DockerError>, LeaseLost> {
     run.keeper.fresh().await?;
     let docker = run.cluster.docker.clone();
-    let posting = revision.post(&docker, turn, auth);
+    let posting = revision.post(&docker, turn, prepared);
     tokio::pin!(posting);
     if let Ok(posted) = tokio::time::timeout(SLOW, &mut posting).await {
         return Ok(posted);
@@ -338,7 +398,7 @@ pub(super) async fn read<K: SpecEditor>(
         match K::Revision::read(&run.cluster.docker, kind.id()).await {
             Ok(revision) => {
                 run.trouble("");
-                return Ok(Some(revision));
+                return Ok(Some(revision.behind(&run.policies)));
             }
             Err(fault) if fault.is_not_found() => return Ok(None),
             Err(fault) => {

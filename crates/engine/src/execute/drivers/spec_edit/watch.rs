@@ -69,49 +69,75 @@ impl<T: PartialEq> Since<T> {
     }
 }
 
-/// Watches a step, and records the result. An automatic rollback by the engine counts as a failure; the tasks of the old image are
+/// A step whose edits are in the spec.
+pub(super) struct Posted<'a, K> {
+    pub kind: &'a K,
+    pub turn: Turn<'a>,
+    /// The ids of the tasks from before the update, if this process posted it.
+    pub known: Option<BTreeSet<String>>,
+}
+
+/// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
 /// then watched like those of any other rollback.
-pub(super) async fn converge<K: SpecEditor>(
+pub(super) async fn converge<K: SpecEditor>(run: &mut ChangeRun, steps: Vec<Posted<'_, K>>) -> Result<(), LeaseLost> {
+    let begin = |run: &mut ChangeRun, Posted { kind, turn, known }| {
+        let mut watch = Watch::begin(run, turn);
+        let memory = K::begin_watch(kind, run, &mut watch, known);
+        (kind, watch, memory)
+    };
+    let mut open: Vec<_> = steps.into_iter().map(|step| begin(run, step)).collect();
+    while !open.is_empty() {
+        for (kind, mut watch, mut memory) in std::mem::take(&mut open) {
+            let end = match watch.interrupted(run) {
+                None => kind.observe(run, &mut watch, &mut memory).await,
+                end => end,
+            };
+            let Some(end) = end else {
+                open.push((kind, watch, memory));
+                continue;
+            };
+            if record(kind, run, watch.turn, &memory, end).await? == Some(StepState::RollingBack) {
+                open.push(begin(
+                    run,
+                    Posted { kind, turn: Turn { direction: Direction::Back, ..watch.turn }, known: None },
+                ));
+            }
+        }
+        if !open.is_empty() {
+            pause(run).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Marks the result of a watch in the slot, and returns the step's state; `None` if the watch was interrupted.
+async fn record<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
-    mut turn: Turn<'_>,
-    mut known: Option<BTreeSet<String>>,
-) -> Result<(), LeaseLost> {
-    loop {
-        let mut watch = Watch::begin(run, turn);
-        let mut memory = kind.begin_watch(run, &mut watch, known.take());
-        let end = loop {
-            if let Some(end) = watch.interrupted(run) {
-                break end;
-            }
-            if let Some(end) = kind.observe(run, &mut watch, &mut memory).await {
-                break end;
-            }
-            pause(run).await?;
-        };
-        if matches!(run.progress.asking, Some(Question::Stuck { .. })) {
-            run.emit(ChangeEventKind::Withdrawn);
-        }
-        let is_forward = turn.direction == Direction::Forward;
-        let (state, problem) = match end {
-            WatchEnd::Interrupted => return Ok(()),
-            WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
-            WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),
-            WatchEnd::Superseded(problem) => (StepState::Superseded, Some(problem)),
-            WatchEnd::RolledBackByEngine(why) => {
-                (if is_forward { StepState::RollingBack } else { StepState::Failed }, Some(failure(why)))
-            }
-        };
-        if let Some(problem) = problem {
-            let problem = kind.explain(run, turn, &memory, problem).await;
-            run.fail(turn.at, problem);
-        }
-        run.mark(turn.at, state, None).await?;
-        if state != StepState::RollingBack {
-            return Ok(());
-        }
-        turn.direction = Direction::Back;
+    turn: Turn<'_>,
+    memory: &K::Memory,
+    end: WatchEnd,
+) -> Result<Option<StepState>, LeaseLost> {
+    if run.progress.asking == Some(Question::Stuck { unit: turn.at }) {
+        run.emit(ChangeEventKind::Withdrawn);
     }
+    let is_forward = turn.direction == Direction::Forward;
+    let (state, problem) = match end {
+        WatchEnd::Interrupted => return Ok(None),
+        WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
+        WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),
+        WatchEnd::Superseded(problem) => (StepState::Superseded, Some(problem)),
+        WatchEnd::RolledBackByEngine(why) => {
+            (if is_forward { StepState::RollingBack } else { StepState::Failed }, Some(failure(why)))
+        }
+    };
+    if let Some(problem) = problem {
+        let problem = kind.explain(run, turn, memory, problem).await;
+        run.fail(turn.at, problem);
+    }
+    // The slot keeps naming a POST of another step that is in doubt.
+    run.mark(turn.at, state, run.doubt).await?;
+    Ok(Some(state))
 }
 
 /// Returns a failure of tasks with the hint for its cause.
@@ -191,7 +217,7 @@ impl<'a> Watch<'a> {
         now.saturating_sub(since) >= self.settle
             && R::read(&run.cluster.docker, id)
                 .await
-                .is_ok_and(|now| now.fields(self.turn) == EditedFieldsState::Target)
+                .is_ok_and(|now| now.behind(&run.policies).fields(self.turn) == EditedFieldsState::Target)
     }
 
     /// Records a new reason to wait (empty: none), and withdraws the question about the old one.
@@ -216,7 +242,9 @@ impl<'a> Watch<'a> {
         self.moves_on(run, waits, now);
         let limit =
             if is_stuck { self.patience } else { (run.options.stuck * BY_ITSELF).saturating_add(self.policy_wait) };
-        if self.asked || now.saturating_sub(self.waits.since) < limit {
+        // Of steps that are watched together, one is asked about at a time.
+        let is_taken = matches!(run.progress.asking, Some(Question::Stuck { .. }));
+        if self.asked || is_taken || now.saturating_sub(self.waits.since) < limit {
             return None;
         }
         self.asked = true;

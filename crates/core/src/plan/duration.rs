@@ -1,0 +1,59 @@
+//! The time that a plan takes. It is an estimate: pulls are not in it, and starts only as far as one was seen.
+
+use std::time::Duration;
+
+use super::{Plan, Step, StepKind};
+use crate::check::planned_update::one_shot;
+use crate::swarm::{Service, UpdatePolicy};
+use crate::time::span;
+use crate::world::World;
+
+/// The time until the engine reports a task as stopped that ends at once (3 to 4 s on 28.5).
+const STOP: Duration = Duration::from_secs(4);
+/// The time for a start, where none was seen.
+const START: Duration = Duration::from_secs(1);
+
+/// Returns the number of batches in which a policy replaces so many tasks.
+pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
+    let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
+    u32::try_from(tasks.div_ceil(at_once)).unwrap_or(u32::MAX)
+}
+
+/// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
+pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
+    let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
+    let Some(service) = service.filter(|_| matches!(step.kind, StepKind::Image(_))) else {
+        let stops = step.effect.restarts + step.effect.ends > 0;
+        return if stops { STOP + start } else { start };
+    };
+    let (policy, batches) = (&service.policy, batches(&service.policy, step.effect.restarts));
+    let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
+    let batch = if runs_none || policy.start_first { start } else { STOP + start };
+    let is_watched =
+        batches > 0 && !service.mode.is_job() && !one_shot::has_finished(service, world.tasks(&service.id));
+    let monitor = if is_watched { policy.monitor } else { START };
+    batch
+        .saturating_mul(batches)
+        .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
+        .saturating_add(monitor)
+}
+
+impl Plan {
+    /// Describes the time that the plan takes if tasks have to stay up for `settle`: `about 25 s`. `None` if it takes no step,
+    /// or an older pinnace made it.
+    pub fn describe_duration(&self, settle: Duration) -> Option<String> {
+        let (mut together, mut alone) = (Duration::ZERO, None::<Duration>);
+        for (_, step) in self.active() {
+            let is_watched = step.service().is_some() || step.effect.restarts > 0;
+            let time =
+                Duration::from_secs(step.seconds?).saturating_add(if is_watched { settle } else { Duration::ZERO });
+            let sum = alone.get_or_insert_default();
+            if step.goes_together() {
+                together = together.max(time);
+            } else {
+                *sum = sum.saturating_add(time);
+            }
+        }
+        Some(format!("about {}", span(alone?.saturating_add(together))))
+    }
+}

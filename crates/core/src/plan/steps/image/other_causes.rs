@@ -1,0 +1,168 @@
+//! Warnings that a plan may not address why a service fails, or may cost its way back.
+
+use super::ImageStep;
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{RunVerdict, describe_edits, last_good, offered, revisions};
+use crate::image::{same, short};
+use crate::name_list::plural;
+use crate::plan::planner::Planner;
+use crate::plan::{PlanKind, Step, StepAction};
+use crate::registry::FactQuery;
+use crate::sanitize::{clean, quoted};
+use crate::swarm::{GroupKey, HealthState, Service, UpdateState, member_of};
+use crate::world::{OtherEdit, World};
+
+/// Says that only the operator can undo an edit.
+pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or use `docker service update`";
+
+impl Planner<'_> {
+    /// Adds these warnings for the steps that write to a service.
+    pub(crate) fn other_causes(&mut self) {
+        let (world, is_rollback) = (self.world, self.kind == PlanKind::Rollback);
+        for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
+            let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
+            if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
+                self.wants.insert(FactQuery::Tasks(service.id.clone()));
+            }
+            self.findings.extend(about_step(world, service, step, is_rollback));
+        }
+        // Only a rollback of the edit is the way out of a rollout that it has paused.
+        for finding in self.findings.iter_mut().filter(|finding| finding.is(Code::RolloutActive)) {
+            let Some(service) = finding.services.first().and_then(|name| world.service_named(name)) else { continue };
+            let restores = self
+                .steps
+                .iter()
+                .filter_map(Step::image)
+                .any(|step| step.service == service.id && step.restore().is_some());
+            match world.other_edit(service).filter(|_| service.is_rollout_paused()) {
+                _ if restores => finding.message = finding.message.replace("the new image", "the earlier revision"),
+                Some(edit) if finding.severity == Severity::Error => {
+                    finding.hint = format!("{} changed: {}", edited(&edit), way_out(world, service, false));
+                }
+                Some(_) => finding.hint.clear(),
+                None => {}
+            }
+        }
+    }
+}
+
+fn about_step(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
+    let Some(image) =
+        step.image().filter(|_| step.effect.restarts > 0 || step.image().is_some_and(|one| one.restore().is_some()))
+    else {
+        // Its write replaces no task, but it overwrites the previous spec all the same.
+        return other_edit(world, service, Some("this plan does not undo that")).filter(|_| can_undo(world, service));
+    };
+    if image.restore().is_some() {
+        return not_the_image(world, service, "its present revision").or_else(|| ran_since(world, service, image));
+    }
+    let about_target =
+        || edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))));
+    other_edit(world, service, Some(&risk(world, service)))
+        .or_else(|| (is_rollback && !image.keeps_image()).then(about_target)?)
+}
+
+/// Warns about an edit of more than the image after which a service has not run well. `effect` is what the plan does to the
+/// service; `None` if it leaves it alone.
+pub(super) fn other_edit(world: &World, service: &Service, effect: Option<&str>) -> Option<Finding> {
+    let edit = edited(&world.other_edit(service)?);
+    let message =
+        format!("{edit} changed, and no task is known to have run well since; {}", effect.unwrap_or("that stays"));
+    Some(warning(Code::OtherEdit, service, message, way_out(world, service, effect.is_some())))
+}
+
+/// Warns about a rollback to an image that ran with another template than the present one. It is an info if the present image ran
+/// with that template too: the edit then came by itself, as a new password does, and not for that image.
+fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let edit = edited(&world.edit_since(service, &step.to.image)?);
+    let image = clean(&short(&step.to.image));
+    let all = revisions(world, &GroupKey::of(service), service);
+    let earlier = offered(&all, &step.to.image);
+    let came_later = earlier.is_some_and(|earlier| {
+        all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
+    });
+    let hint = match earlier {
+        Some(_) => "if this image needs the earlier state, take those parts too (`space`, `--with all`)",
+        None => "make sure that this image works with it",
+    };
+    if came_later && !world.is_unsettled(service) {
+        let finding =
+            warning(Code::OtherEdit, service, format!("{edit} changed since {image} ran, and stays"), hint.to_owned());
+        return Some(Finding { severity: Severity::Info, ..finding });
+    }
+    Some(warning(
+        Code::OtherEdit,
+        service,
+        format!("{edit} changed since {image} ran; {}", risk(world, service)),
+        hint.to_owned(),
+    ))
+}
+
+/// Warns about a rollback of parts with which a service ran well before it began to fail.
+fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
+    let parts = step.restored_parts().filter(|_| world.state(&service.id).is_trouble() && !is_rolling_out(service))?;
+    revisions(world, &GroupKey::of(service), service).first().filter(|present| present.verdict == RunVerdict::Ran)?;
+    let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
+    Some(warning(Code::NotTheImage, service, message, find_the_cause(service)))
+}
+
+fn edited(edit: &OtherEdit) -> String {
+    if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
+}
+
+/// Describes what a plan that leaves the edit in place may do to a service.
+fn risk(world: &World, service: &Service) -> String {
+    match world.health(&service.id).map_or(0, |health| health.running) {
+        0 => "this plan does not undo that, so its new tasks may fail too".to_owned(),
+        1 => "this plan does not undo that, and may cost the only running task".to_owned(),
+        running => format!("this plan does not undo that, and may cost the {running} tasks that run"),
+    }
+}
+
+/// Returns whether the engine has a copy of a revision without the edit that is not known to fail.
+fn can_undo(world: &World, service: &Service) -> bool {
+    let all = revisions(world, &GroupKey::of(service), service);
+    last_good(&all).is_some_and(|good| all[0].has_other_parts(good))
+}
+
+/// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
+fn way_out(world: &World, service: &Service, is_posted: bool) -> String {
+    let rollback = format!("`R` (`pinnace rollback {}`) undoes that edit", quoted(&service.name));
+    match (can_undo(world, service), is_posted) {
+        (true, true) => format!("{rollback}; after this plan, the engine may have no copy left of what worked"),
+        (true, false) => rollback,
+        (false, _) => COPY_IS_GONE.to_owned(),
+    }
+}
+
+/// Returns whether a rollout of another image or template has not ended, which is reason enough to go back.
+fn is_rolling_out(service: &Service) -> bool {
+    let is_over = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
+    service.update.as_ref().is_some_and(|update| !is_over(&update.state))
+        && service
+            .previous
+            .as_ref()
+            .is_some_and(|previous| previous.image != service.image() || service.compared.is_some())
+}
+
+/// Warns about a rollback of a service in trouble that runs well in some of its tasks. `what` names what is rolled back.
+fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding> {
+    let state = world.state(&service.id);
+    if !(state.is_trouble() || state == HealthState::Starting) || is_rolling_out(service) {
+        return None;
+    }
+    let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
+    let (tasks, them) = (plural(good, "task"), if good == 1 { "it" } else { "them" });
+    let message =
+        format!("{what} runs well in {good} {tasks}, so that may not be the cause; this plan replaces {them} too");
+    Some(warning(Code::NotTheImage, service, message, find_the_cause(service)))
+}
+
+fn find_the_cause(service: &Service) -> String {
+    let group = quoted(&GroupKey::of(service).to_string());
+    format!("find the cause first: `l` shows the logs, `pinnace status {group}` the last error")
+}
+
+fn warning(code: Code, service: &Service, message: String, hint: String) -> Finding {
+    Finding::new(Severity::Warning, code, member_of(service), message).hint(hint).on([service.name.clone()])
+}

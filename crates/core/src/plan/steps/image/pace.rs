@@ -1,0 +1,123 @@
+//! The pace of a rollback: that of the service's rollback policy, never that of its update policy.
+//!
+//! The engine follows the rollback policy only on its own rollback to the previous spec. For any other target, the update policy is
+//! replaced for the time of the rollback, unless it has the same pace.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::check::planned_update::one_shot;
+use crate::swarm::{Database, Service, ServiceMode, Task, UpdatePolicy};
+use crate::time::span;
+
+/// How fast a rollback replaces the tasks of a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pace {
+    /// The number of tasks that are replaced at once; 0 means all.
+    pub parallelism: u64,
+    /// The delay between batches, in nanoseconds.
+    pub delay: u64,
+    pub start_first: bool,
+    pub by: PaceMeans,
+    /// Set if the operator chose to replace all tasks at once.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_at_once: bool,
+    /// Set if the step is posted with the others that have this set, and watched with them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub together: bool,
+}
+
+/// How the engine is made to keep a pace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PaceMeans {
+    /// The update policy has that pace already.
+    UpdatePolicy,
+    /// The engine's own rollback gives the planned spec.
+    EngineRollback,
+    /// The update policy is replaced, and restored afterwards.
+    TemporaryPolicy,
+}
+
+/// What the operator chose about the pace.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct PaceChoice {
+    pub all_at_once: bool,
+    /// The order, if it is not left to the rollback policy.
+    pub start_first: Option<bool>,
+}
+
+impl Pace {
+    /// Returns the pace of a rollback; `None` for a service whose tasks are not replaced by a rollout. A database goes one task
+    /// at a time and stop-first, whatever its policy and the operator say.
+    pub fn of(service: &Service, tasks: &[Task], choice: PaceChoice) -> Option<Self> {
+        if service.mode.is_job() || service.mode == ServiceMode::Replicated(0) || one_shot::has_finished(service, tasks)
+        {
+            return None;
+        }
+        let (policy, is_database) = (&service.policy.rollback, Database::of(service).is_some());
+        let all_at_once = choice.all_at_once && !is_database;
+        let delay = if all_at_once { 0 } else { u64::try_from(policy.delay.as_nanos()).unwrap_or(u64::MAX) };
+        let parallelism = match (is_database, all_at_once) {
+            (true, _) => 1,
+            (false, true) => 0,
+            (false, false) => policy.parallelism,
+        };
+        let start_first = !is_database && choice.start_first.unwrap_or(policy.start_first);
+        let pace = Self { parallelism, delay, start_first, by: PaceMeans::UpdatePolicy, all_at_once, together: false };
+        Some(pace.with_means(service, || false))
+    }
+
+    /// Chooses the means. `is_previous` says whether the engine's previous spec is exactly the planned one. A plain update comes
+    /// first: the engine's rollback also brings back the registry credentials of that spec, which may have expired.
+    #[must_use]
+    pub fn with_means(self, service: &Service, is_previous: impl FnOnce() -> bool) -> Self {
+        let by = if self.is_kept_by(&service.policy, service) {
+            PaceMeans::UpdatePolicy
+        } else if self.is_kept_by(&service.policy.in_rollback(), service) && is_previous() {
+            PaceMeans::EngineRollback
+        } else {
+            PaceMeans::TemporaryPolicy
+        };
+        Self { by, ..self }
+    }
+
+    fn is_kept_by(self, policy: &UpdatePolicy, service: &Service) -> bool {
+        let slots = if let ServiceMode::Replicated(replicas) = service.mode { replicas } else { u64::MAX };
+        let batch = |parallelism: u64| if parallelism == 0 { slots } else { parallelism.min(slots) };
+        batch(policy.parallelism) == batch(self.parallelism)
+            && policy.delay == Duration::from_nanos(self.delay)
+            && policy.start_first == self.start_first
+            && policy.on_failure == service.policy.rollback.on_failure
+    }
+
+    /// Returns the policy by which the engine replaces the tasks.
+    pub(crate) fn policy(self, own: &UpdatePolicy) -> UpdatePolicy {
+        if self.by == PaceMeans::UpdatePolicy {
+            return own.clone();
+        }
+        let Self { parallelism, start_first, .. } = self;
+        UpdatePolicy {
+            parallelism,
+            start_first,
+            delay: Duration::from_nanos(self.delay),
+            explicit: true,
+            ..own.in_rollback()
+        }
+    }
+
+    /// Says how the pace is kept, if not by the service's update policy.
+    pub(crate) fn note(self, own: &UpdatePolicy) -> Option<String> {
+        let skipped = (own.delay > Duration::from_nanos(self.delay))
+            .then(|| format!(", without the update delay of {}", span(own.delay)));
+        let skipped = skipped.unwrap_or_default();
+        match self.by {
+            PaceMeans::UpdatePolicy => None,
+            PaceMeans::EngineRollback => Some(format!("by Docker's own rollback{skipped}")),
+            PaceMeans::TemporaryPolicy => {
+                Some(format!("its update policy is replaced meanwhile, and then restored{skipped}"))
+            }
+        }
+    }
+}

@@ -1,0 +1,359 @@
+//! The services that a rollback is about, and what each of them goes back to.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::other_causes::COPY_IS_GONE;
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{
+    CandidateSource, RollbackTarget, RunVerdict, TargetSearch, earlier, has_own_trouble, image_way_back, journal_way,
+    queries, revisions, steps, way_back,
+};
+use crate::id::ChangeId;
+use crate::image::Digest;
+use crate::image_tag::constancy;
+use crate::name_list::join_names;
+use crate::plan::planner::Planner;
+use crate::plan::{ImageStep, Restore, Scope};
+use crate::registry::FactQuery;
+use crate::sanitize::clean;
+use crate::swarm::{GroupKind, Service, member_of};
+
+/// The time within which the updates of healthy services count as the last one of their group.
+const TOGETHER: Duration = Duration::from_secs(600);
+/// The time within which a healthy service counts as deployed with a failing one.
+const SAME_DEPLOY: Duration = Duration::from_secs(120);
+/// The most services that a finding names.
+const NAMED: usize = 6;
+
+/// Services with what they go back to.
+pub(super) type Targets = Vec<(Service, RollbackTarget)>;
+
+impl Planner<'_> {
+    /// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
+    pub(super) fn default_targets(&mut self, scope: &Scope) -> Targets {
+        if let Scope::Services(names) = scope {
+            // Each of them was chosen, whatever changed last in the others.
+            let each = names.iter().flat_map(|name| self.default_targets(&Scope::Service(name.clone())));
+            let found: Vec<_> = each.collect();
+            self.join_no_way_back(!found.is_empty());
+            return found;
+        }
+        let (world, services) = (self.world, self.in_scope(scope));
+        let is_alone = services.len() == 1;
+        let fails =
+            |service: &&Service| if is_alone { world.is_unsettled(service) } else { has_own_trouble(world, service) };
+        let (mut ways, mut without) = (Targets::new(), Vec::new());
+        for service in services.iter().filter(fails) {
+            match self.search(service) {
+                TargetSearch::Found(way) => ways.push((service.clone(), *way)),
+                TargetSearch::Needs(wants) => self.wants.extend(wants),
+                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => without.push(service),
+            }
+        }
+        let restores = ways.iter().any(|(_, way)| way.revision.is_some());
+        // The instances of a database keep one image: they go back together, as they were changed.
+        let is_decided = if is_alone || self.group.kind == GroupKind::Database {
+            restores
+        } else {
+            services.iter().any(|one| fails(&one))
+        };
+        if !is_decided {
+            return self.immediately_before(scope);
+        }
+        if !without.is_empty() && self.wants.is_empty() {
+            let names: Vec<String> = without.iter().map(|service| service.name.clone()).collect();
+            self.nowhere(scope, None, &names, !ways.is_empty());
+        }
+        let others = services.iter().filter(|service| !fails(service));
+        let others: Targets =
+            others.filter_map(|service| Some((service.clone(), self.same_deploy(service, &ways)?))).collect();
+        if self.options.rollback.whole_deploy {
+            ways.extend(others);
+        } else if !others.is_empty() {
+            let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
+            let names = join_names(&names, NAMED);
+            let message = format!("likely the same deploy also changed {names}; this plan leaves what runs alone");
+            let finding = Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message);
+            self.findings.push(finding.hint("`A` (`--whole-deploy`) rolls all of it back"));
+        }
+        ways
+    }
+
+    fn search(&self, service: &Service) -> TargetSearch {
+        let search = if self.options.rollback.image_only { image_way_back } else { way_back };
+        search(self.world, self.facts, self.group, service)
+    }
+
+    /// Returns what a healthy service had before the deploy that changed the failing ones; `None` if that did not change it.
+    fn same_deploy(&mut self, service: &Service, failing: &Targets) -> Option<RollbackTarget> {
+        match journal_way(self.world, self.facts, self.group, service) {
+            Ok(Some(TargetSearch::Found(way))) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
+                return Some(*way);
+            }
+            Ok(Some(TargetSearch::AlreadyRolledBack(_))) => return None,
+            Ok(_) => {}
+            Err(change) => drop(self.wants.insert(FactQuery::Record(change))),
+        }
+        let at = service.last_update().filter(|_| service.previous.is_some() && service.rollback().is_none())?;
+        let mut times =
+            failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
+        times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
+        if !self.world.knows_history(&service.id) {
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
+        let all = revisions(self.world, self.group, service);
+        // Tasks may give the copy, but only the previous spec shows that the last update changed anything.
+        let is_changed = service.previous_template.is_some()
+            || service.previous.as_ref().is_some_and(|old| old.image != service.image());
+        all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
+    }
+
+    /// Returns the target for a revision that the operator named by its id.
+    pub(super) fn named_revision(&mut self, scope: &Scope, id: &str) -> Targets {
+        let mut ways = Targets::new();
+        let mut is_present = false;
+        for service in self.in_scope(scope) {
+            self.wants.extend(self.unread(&service));
+            let all = revisions(self.world, self.group, &service);
+            match all.iter().position(|revision| revision.id() == id) {
+                Some(0) => is_present = true,
+                Some(at) => ways.push((service, RollbackTarget::from(&all[at]))),
+                None => {}
+            }
+        }
+        if ways.is_empty() && !is_present && self.wants.is_empty() {
+            let finding =
+                Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
+            self.findings.push(
+                finding.hint("`pinnace history SERVICE` lists what is left; `--to IMAGE` restores an image alone"),
+            );
+        }
+        ways
+    }
+
+    /// Returns the revision that a change replaced in a service; adds an error if its copy is gone.
+    fn replaced_revision(&mut self, service: &Service, step: &ImageStep, restore: &Restore) -> Option<RollbackTarget> {
+        self.wants.extend(self.unread(service));
+        let all = revisions(self.world, self.group, service);
+        let at = all.iter().position(|revision| revision.is(&step.from.image, &restore.from.copy));
+        if at.is_none() && self.wants.is_empty() {
+            let message = "the engine's copy of the revision before that change is gone";
+            let finding =
+                Finding::new(Severity::Error, Code::NoWayBack, member_of(service), message).on([service.name.clone()]);
+            self.findings.push(finding.hint("deploy it again; `--to IMAGE` restores its image alone"));
+        }
+        at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
+    }
+
+    /// Returns the targets that ran immediately before what runs now.
+    ///
+    /// Of several services, only those that were changed together are rolled back: those of the newest
+    /// change that is still in effect, else those in trouble, else those of the newest update.
+    fn immediately_before(&mut self, scope: &Scope) -> Targets {
+        let services = self.in_scope(scope);
+        let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
+        let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
+        let mut others: Vec<Service> = Vec::new();
+        for service in services {
+            match journal_way(self.world, self.facts, self.group, &service) {
+                Ok(Some(TargetSearch::Found(way))) => {
+                    let seq = way.undoes.as_ref().map_or(0, |change| self.seq(change));
+                    ways.push((seq, service, *way));
+                }
+                Ok(Some(TargetSearch::AlreadyRolledBack(change))) => {
+                    stands.insert(self.seq(&change), change);
+                }
+                Ok(_) => others.push(service),
+                Err(change) => {
+                    self.wants.insert(FactQuery::Record(change));
+                }
+            }
+        }
+        let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
+        let newest_back = stands.keys().next_back().copied().unwrap_or(0);
+        if newest > newest_back {
+            return ways
+                .into_iter()
+                .filter(|(seq, ..)| *seq == newest)
+                .map(|(_, service, way)| (service, way))
+                .collect();
+        }
+        if newest_back > 0 && !others.iter().any(|service| self.in_trouble(service)) {
+            others.clear();
+        }
+        let (found, no_way) = self.outside_the_journal(others);
+        if found.is_empty() && self.wants.is_empty() {
+            self.nowhere(scope, stands.values().next_back(), &no_way, false);
+        }
+        found
+    }
+
+    fn seq(&self, change: &ChangeId) -> u64 {
+        self.world.history(self.group).find(change).map_or(0, |entry| entry.slot.seq)
+    }
+
+    /// Returns targets from the engine's previous spec or from old tasks, and the names of the services
+    /// without a target.
+    fn outside_the_journal(&mut self, services: Vec<Service>) -> (Targets, Vec<String>) {
+        let (mut ways, mut no_way) = (Vec::new(), Vec::new());
+        for service in services {
+            match image_way_back(self.world, self.facts, self.group, &service) {
+                TargetSearch::Found(way) => ways.push((service, *way)),
+                TargetSearch::Needs(wants) => self.wants.extend(wants),
+                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
+            }
+        }
+        let troubled: Vec<_> = ways.iter().filter(|(service, _)| self.in_trouble(service)).cloned().collect();
+        if !troubled.is_empty() {
+            return (troubled, no_way);
+        }
+        let last = ways.iter().filter_map(|(_, way)| way.at).max();
+        ways.retain(|(_, way)| match (way.at, last) {
+            (Some(at), Some(last)) => last.since(at) < TOGETHER,
+            _ => true,
+        });
+        (ways, no_way)
+    }
+
+    fn in_trouble(&self, service: &Service) -> bool {
+        self.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
+    }
+
+    fn nowhere(&mut self, scope: &Scope, stands: Option<&ChangeId>, no_way: &[String], others_go: bool) {
+        let subject = match scope {
+            Scope::Group => self.group.to_string(),
+            Scope::Member(name) | Scope::Service(name) => name.clone(),
+            Scope::Services(names) => names.iter().cloned().collect::<Vec<_>>().join(", "),
+        };
+        let finding = if let Some(change) = stands {
+            Finding::new(
+                Severity::Info,
+                Code::NothingToDo,
+                subject,
+                format!("nothing to do: the newest change, {change}, already rolled back and is in force"),
+            )
+            .hint("choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them")
+        } else {
+            let what = if no_way.is_empty() {
+                "no such service".to_owned()
+            } else {
+                format!("no earlier image is known to have run well in {}", no_way.join(", "))
+            };
+            // Both specs and all tasks that are left are of revisions that failed.
+            let is_lost = |service: &Service| {
+                let all = revisions(self.world, self.group, service);
+                all.len() > 1 && all.iter().all(|revision| revision.verdict == RunVerdict::FailedHere)
+            };
+            let hint = match no_way.iter().filter_map(|name| self.world.service_named(name)).any(is_lost) {
+                true => COPY_IS_GONE,
+                false => {
+                    "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run"
+                }
+            };
+            let outcome = if others_go { "left out" } else { "nothing to do" };
+            Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(hint)
+        };
+        self.findings.push(finding);
+    }
+
+    /// Joins the findings about chosen services without a way back into one; `others_go` is set if others have one.
+    fn join_no_way_back(&mut self, others_go: bool) {
+        let world = self.world;
+        let is_joined = |one: &Finding| one.is(Code::NoWayBack) && world.service_named(&one.subject).is_some();
+        let (without, rest) = std::mem::take(&mut self.findings).into_iter().partition(is_joined);
+        self.findings = rest;
+        let without: Vec<Finding> = without;
+        let Some(hint) = without.first().map(|one| one.hint.clone()) else { return };
+        let names = without.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>().join(", ");
+        let outcome = if others_go { "left out" } else { "nothing to do" };
+        let message = format!("{outcome}: no earlier image is known to have run well in {names}");
+        self.findings.push(Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), message).hint(hint));
+    }
+
+    /// Returns the targets that restore the state before a chosen change.
+    pub(super) fn before_change(&mut self, scope: &Scope, change: &ChangeId) -> Targets {
+        let history = self.world.history(self.group);
+        let Some(entry) = history.find(change) else {
+            let finding = Finding::new(
+                Severity::Error,
+                Code::NoWayBack,
+                change.to_string(),
+                format!("{} has no change with this id", self.group),
+            );
+            self.findings.push(finding.hint("run `pinnace history` to list the changes"));
+            return Vec::new();
+        };
+        let mut ways = Vec::new();
+        for service in self.in_scope(scope) {
+            let (steps, wants) = steps(self.world, self.group, &service);
+            self.wants.extend(wants);
+            let step = steps.into_iter().find(|step| step.entry.slot.change == entry.slot.change);
+            let planned = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id));
+            if let Some((planned, restore)) = planned.and_then(|placed| Some((placed.image, placed.image.restore()?)))
+                && !self.options.rollback.image_only
+            {
+                let way = self.replaced_revision(&service, planned, restore);
+                ways.extend(
+                    way.map(|way| (service, RollbackTarget { undoes: Some(entry.slot.change.clone()), ..way })),
+                );
+            } else if let Some(step) = step.filter(|step| step.before.image != service.image()) {
+                let (at, change) = (step.at(), entry.slot.change.clone());
+                let source = CandidateSource::Change(change.clone());
+                ways.push((
+                    service,
+                    RollbackTarget { places: step.before, source, undoes: Some(change), at, revision: None },
+                ));
+            }
+        }
+        ways
+    }
+
+    /// Returns the targets for a named image: one of a service's history, or a tag of its repository.
+    pub(super) fn chosen(&mut self, scope: &Scope, text: &str) -> Targets {
+        let mut ways = Vec::new();
+        for service in self.in_scope(scope) {
+            let all = earlier(self.world, self.group, &service, self.facts, self.now);
+            let found = all.into_iter().find(|one| one.is_meant(text));
+            self.wants.extend(self.unread(&service));
+            match found {
+                Some(one) if one.is_now => {}
+                Some(one) => {
+                    let (places, source, at) = (one.places, one.source, one.last);
+                    ways.push((service, RollbackTarget { places, source, undoes: None, at, revision: None }));
+                }
+                None => self.wants.extend(self.tags_to_read(&service, text)),
+            }
+        }
+        if ways.is_empty() && self.wants.is_empty() && !self.refuses_as_ambiguous(text) {
+            let finding = Finding::new(
+                Severity::Error,
+                Code::NoWayBack,
+                text.to_owned(),
+                "no service that has another image now is known to have run it, and no change has this id",
+            );
+            self.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
+        }
+        ways
+    }
+
+    /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
+    pub(crate) fn refuses_as_ambiguous(&mut self, text: &str) -> bool {
+        let Err(several) = crate::journal::find_change([self.world.history(self.group)], text) else { return false };
+        let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
+        self.findings.push(finding.hint("name one by its whole id"));
+        true
+    }
+
+    /// Returns the look-ups of tag lists that may contain an image that is not known yet; empty if the text
+    /// is a digest or a floating tag.
+    fn tags_to_read(&self, service: &Service, text: &str) -> BTreeSet<FactQuery> {
+        let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
+        if Digest::parse(text).is_some() || text.starts_with('@') || constancy(tag).floats() {
+            return BTreeSet::new();
+        }
+        let mut wants = queries(self.world, self.group, service, self.facts);
+        wants.retain(|want| matches!(want, FactQuery::Tags(_)));
+        wants
+    }
+}

@@ -1,0 +1,248 @@
+//! The choice of the parts that a rollback restores, and the checks that they can be restored.
+
+use super::{PlannedPart, Restore, RestoreEnd, StepParts};
+use crate::finding::{Code, Finding, Severity};
+use crate::history::{
+    CandidateSource, Revision, RollbackTarget, RunVerdict, field_word, is_failing, offered, part_words, revisions,
+};
+use crate::image::{apart, same};
+use crate::plan::planner::Planner;
+use crate::registry::FactQuery;
+use crate::sanitize::clean;
+use crate::swarm::{
+    Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
+    Service, SpecCopy, SpecPart, UntouchedHash, member_of,
+};
+
+/// What a rollback does to a service of which more than the image differs.
+pub(crate) struct ChosenParts {
+    pub parts: StepParts,
+    /// The image, the platforms and the force counter that it gets.
+    pub places: EditableFields,
+    /// The service with the template that it gets, as far as checks and notes look at it.
+    pub result: Service,
+}
+
+impl Planner<'_> {
+    /// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
+    pub(crate) fn choose_parts(&mut self, service: &Service, way: &RollbackTarget) -> Option<ChosenParts> {
+        let all = revisions(self.world, self.group, service);
+        let present = all.first()?;
+        let source = way.revision.as_deref().or_else(|| offered(&all, &way.places.image))?;
+        let is_whole = way.revision.is_some() && !self.options.rollback.image_only;
+        let differences = present.differences(source);
+        // The same parts in another order are another template for the engine, which would replace the tasks that have it.
+        let keeps_tasks = is_whole && source.running > 0 && source.text != present.text;
+        if differences.is_empty() && !keeps_tasks {
+            return None;
+        }
+        let mut list: Vec<PlannedPart> = self.image_part(service, way).into_iter().collect();
+        let takes_image = list.iter().all(|image| image.is_taken);
+        list.extend(differences.iter().map(|difference| self.part(service, difference, is_whole)));
+        let is_taken = |key: &PartKey| list.iter().any(|part| part.key == *key && part.is_taken);
+        let taken: Vec<PartDifference<'_>> = differences.iter().copied().filter(|one| is_taken(one.key)).collect();
+        let image = if takes_image { &way.places.image } else { service.image() };
+        let has_template = differences.iter().all(|one| !one.key.is_in_template() || is_taken(one.key));
+        let restores = !taken.is_empty() || (keeps_tasks && has_template && takes_image);
+        let places = match (restores && has_template && same(image, &source.places.image), takes_image) {
+            (true, _) => EditableFields { update: way.places.update.clone(), ..source.places.clone() },
+            (false, true) => way.places.clone(),
+            (false, false) => service.places.clone(),
+        };
+        let with_outer = taken.iter().any(|one| !one.key.is_in_template());
+        let to = mixed(present, &taken, has_template.then_some(&source.text), with_outer);
+        let restore = restores.then(|| Restore {
+            from: end(present.copy(with_outer), &service.places),
+            to: end(to.clone(), &places),
+            origin_failed: present.verdict != RunVerdict::Ran && is_failing(self.world, service, present),
+        });
+        let is_source = taken.len() == differences.len() && same(image, &source.places.image);
+        let has_run = all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
+        let found_in = source.source.label().to_owned();
+        let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
+        self.check_parts(service, &parts, is_source || has_run);
+        let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
+        Some(ChosenParts { parts, places, result })
+    }
+
+    fn image_part(&mut self, service: &Service, way: &RollbackTarget) -> Option<PlannedPart> {
+        let (from, to) = (service.image() != way.places.image).then(|| apart(service.image(), &way.places.image))?;
+        let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
+        let detail = clean(&format!("{from} → {to}"));
+        let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
+        Some(PlannedPart { is_taken: self.chosen_for(service, &part, &[]).unwrap_or(true), ..part })
+    }
+
+    fn part(&mut self, service: &Service, difference: &PartDifference<'_>, by_default: bool) -> PlannedPart {
+        let (word, detail) = part_words(difference);
+        let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
+        let names: Vec<&str> =
+            [difference.from, difference.to].into_iter().flatten().filter_map(SpecPart::referred_name).collect();
+        let is_wanted = self.chosen_for(service, &part, &names).unwrap_or(by_default);
+        let references = difference.to.iter().flat_map(|part| &part.references);
+        let missing: Vec<String> = references.filter_map(|reference| self.missing(service, reference)).collect();
+        part.obstacle = missing.into_iter().next();
+        part.is_taken = is_wanted && part.obstacle.is_none();
+        if let Some(why) = part.obstacle.as_ref().filter(|_| is_wanted) {
+            let message = format!("{} cannot be restored: {why}", part.name());
+            let hint = "this plan leaves that part as it is; deploy it again if the service needs it";
+            self.findings.push(about(service, Severity::Warning, Code::PartMissing, message).hint(hint));
+        }
+        part
+    }
+
+    /// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.
+    fn chosen_for(&mut self, service: &Service, part: &PlannedPart, referred: &[&str]) -> Option<bool> {
+        let words = [part.word.replace(' ', "-"), field_word(&part.key.path).replace(' ', "-")];
+        let name = part.name();
+        let names = || [name.as_str(), "all", &part.key.name].into_iter().chain(words.iter().map(String::as_str));
+        let mut chosen = None;
+        for choice in &self.options.rollback.parts {
+            let of_service = |prefix: String| choice.name.strip_prefix(&format!("{prefix}:"));
+            let own = of_service(service.name.clone()).or_else(|| of_service(member_of(service)));
+            if names().chain(referred.iter().copied()).any(|name| name == own.unwrap_or(&choice.name)) {
+                self.used_choices.insert(choice.name.clone());
+                chosen = Some(choice.is_taken);
+            }
+        }
+        chosen
+    }
+
+    /// Says that something which a part names is gone; adds the query if that is not known yet.
+    fn missing(&mut self, service: &Service, reference: &PartReference) -> Option<String> {
+        match reference {
+            PartReference::File { kind, id, name } => {
+                let query = FactQuery::Secret { kind: *kind, id: id.clone(), since: service.last_update() };
+                let fact = self.facts.exists(&query);
+                if !fact.answered() {
+                    self.wants.insert(query);
+                }
+                (fact.known() == Some(&false)).then(|| format!("the {} {name} was removed", kind.word()))
+            }
+            PartReference::Network(id) => {
+                let name = self.world.network_name(id);
+                if name.is_none() {
+                    self.wants.insert(FactQuery::Network(id.clone()));
+                }
+                (name == Some(None)).then(|| format!("the network {id} was removed"))
+            }
+            PartReference::Source(_) => None,
+        }
+    }
+
+    /// Adds the warnings about the choice. `is_known` is set if it gives a revision that the service had.
+    fn check_parts(&mut self, service: &Service, parts: &StepParts, is_known: bool) {
+        let is_short_of_one =
+            self.findings.iter().any(|one| one.is(Code::PartMissing) && one.services == [service.name.clone()]);
+        if is_short_of_one && parts.list.iter().all(|part| !part.is_taken) {
+            let own = |one: &&mut Finding| one.is(Code::PartMissing) && one.services.contains(&service.name);
+            for finding in self.findings.iter_mut().filter(own) {
+                finding.severity = Severity::Error;
+                "nothing else is left to restore: deploy that part again".clone_into(&mut finding.hint);
+            }
+        }
+        if parts.restore.is_some() && !is_known && !is_short_of_one {
+            let message =
+                "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
+            let hint = "take every part to go back to what ran (`--with all`)";
+            self.findings.push(about(service, Severity::Warning, Code::NewCombination, message.to_owned()).hint(hint));
+        }
+        let mounts: Vec<&str> =
+            parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
+        if !mounts.is_empty() && Database::of(service).is_some() {
+            let message = format!(
+                "it is a database, and this restores the mount {}: it may start on other data",
+                mounts.join(", ")
+            );
+            let hint = "make sure where the newest data is, or leave the mount out (`space`, `--without mounts`)";
+            self.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
+        }
+    }
+
+    /// Adds an error for each name in the operator's choice of parts that the plan does not have.
+    pub(crate) fn check_choices(&mut self) {
+        let parts = self.steps.iter().filter_map(|step| step.image()?.parts.as_ref()).flat_map(|parts| &parts.list);
+        let mut names: Vec<String> = parts.map(PlannedPart::name).collect();
+        names.dedup();
+        let hint = if names.is_empty() {
+            "only images differ".to_owned()
+        } else {
+            format!("choose among: {}", names.join(", "))
+        };
+        // Without a list of parts, a plan is about the image alone.
+        let is_implied = |name: &str, is_taken| is_taken && ["all", "image"].contains(&name);
+        for choice in self.options.rollback.parts.iter().filter(|_| self.wants.is_empty()) {
+            if !self.used_choices.contains(&choice.name) && !is_implied(&choice.name, choice.is_taken) {
+                let finding =
+                    Finding::new(Severity::Error, Code::PartMissing, clean(&choice.name), "this plan has no such part");
+                self.findings.push(finding.hint(hint.clone()));
+            }
+        }
+    }
+}
+
+fn about(service: &Service, severity: Severity, code: Code, message: String) -> Finding {
+    Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
+}
+
+fn end(copy: SpecCopy, places: &EditableFields) -> RestoreEnd {
+    let platforms = places.platforms.value.clone().filter(|_| places.platforms.path != PLACEMENT);
+    RestoreEnd { copy, platforms, force: places.force.value.clone() }
+}
+
+/// Returns the hashes of a revision with some parts replaced. `text` is that of the result's template, if a copy has it.
+fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&UntouchedHash>, with_outer: bool) -> SpecCopy {
+    let hash = |own: &[SpecPart], in_template: bool| {
+        let kept = own.iter().filter(|part| taken.iter().all(|one| *one.key != part.key));
+        let restored = taken.iter().filter_map(|one| one.to).filter(|part| part.key.is_in_template() == in_template);
+        let mut parts: Vec<&SpecPart> = kept.chain(restored).collect();
+        parts.sort_by_key(|part| &part.key);
+        PartsHash::of(parts)
+    };
+    let outer = present.outer.as_ref().filter(|_| with_outer).map(|outer| hash(&outer.parts, false));
+    SpecCopy { template: hash(&present.template.parts, true), outer, text: text.cloned() }
+}
+
+/// Returns a service with what the restored parts need of a node. Of several mounts, only some may be restored; the earlier ones
+/// then stand for all.
+fn projected(
+    service: &Service,
+    source: &Revision,
+    taken: &[PartDifference<'_>],
+    text: Option<UntouchedHash>,
+) -> Service {
+    let takes = |end: &str| taken.iter().any(|one| one.key.path.ends_with(end));
+    let (mut result, earlier) = (service.clone(), &source.template.rules);
+    result.template = text.unwrap_or_else(|| UntouchedHash(String::new()));
+    if takes("/Constraints") {
+        result.constraints.clone_from(&earlier.constraints);
+    }
+    if takes("/MaxReplicas") {
+        result.needs.max_per_node = earlier.needs.max_per_node;
+    }
+    if takes("/Resources") {
+        result.needs.reserved = earlier.needs.reserved.clone();
+    }
+    if takes(MOUNTS) || takes("/LogDriver") {
+        result.needs.plugins.clone_from(&earlier.needs.plugins);
+    }
+    if takes(MOUNTS) {
+        result.needs.local_data.clone_from(&earlier.needs.local_data);
+        result.needs.cluster_volumes.clone_from(&earlier.needs.cluster_volumes);
+        result.storage.clone_from(&source.template.storage);
+    }
+    if let Some(outer) = source.outer.as_ref().filter(|_| takes(PORTS)) {
+        result.needs.ports.clone_from(&outer.host_ports);
+    }
+    let replaced = || taken.iter().filter_map(|one| one.from).flat_map(|part| &part.references);
+    let is_replaced = |kept: &str| replaced().any(|one| matches!(one, PartReference::File { id, .. } if id == kept));
+    result.names.references.retain(|reference| !is_replaced(&reference.id));
+    result
+}
+
+/// Returns whether a rollback goes to the engine's previous spec only because nothing that is proven has a copy.
+pub(crate) fn is_last_resort(way: &RollbackTarget) -> bool {
+    way.revision
+        .as_ref()
+        .is_some_and(|one| one.verdict == RunVerdict::NotKnown && one.source == CandidateSource::EnginePrevious)
+}

@@ -1,0 +1,41 @@
+//! A step of a kind that a newer pinnace added. It is shown and kept as it is stored, and never taken.
+
+use serde_json::{Map, Value};
+
+use super::{Describe, Inverse, Step, StepAction, Target, Values};
+use crate::sanitize::clean;
+
+/// The data of a step of an unknown kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnknownStep {
+    /// The name of its kind.
+    pub kind: String,
+    /// The whole step, as it is stored.
+    pub stored: Map<String, Value>,
+}
+
+impl Describe for UnknownStep {
+    fn target(&self) -> Target<'_> {
+        Target::Nothing
+    }
+
+    fn label(&self, _: StepAction) -> &'static str {
+        "newer"
+    }
+
+    fn values(&self, _: &dyn Fn(&str) -> String) -> Values {
+        Values { from: clean(&self.kind), to: "needs a newer pinnace".to_owned() }
+    }
+
+    fn inverse(&self) -> Inverse {
+        Inverse::OnOrder("only a newer pinnace knows this step")
+    }
+
+    fn command(&self, _: &Step) -> String {
+        format!("# {}: needs a newer pinnace", clean(&self.kind))
+    }
+
+    fn effect(&self, _: &Step) -> String {
+        String::new()
+    }
+}

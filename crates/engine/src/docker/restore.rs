@@ -1,0 +1,176 @@
+//! The spec that a step about an image leads to, with the parts of an earlier revision if it restores any.
+//!
+//! The values of those parts are read from the engine's copy, and stay in this module.
+
+use std::fmt;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::client::{Docker, filters};
+use super::error::DockerError;
+use super::service_update::{ServiceRevision, SpecEditState};
+use super::{json_decoder, spec_fields, spec_parts, splice};
+use crate::credentials::Redacted;
+use pinnace_core::journal::Direction;
+use pinnace_core::plan::{ImageStep, PlannedPart, RestoreEnd, SpecEdit, StepParts};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, UPDATE_POLICY};
+
+/// The engine's copy of a revision.
+#[derive(Clone)]
+pub struct SourceSpec(Value);
+
+impl fmt::Debug for SourceSpec {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("SourceSpec")
+    }
+}
+
+/// The values of a part, for the screen alone. Each is `None` if that revision lacks the part.
+#[derive(Clone, Debug)]
+pub struct PartValues {
+    pub part: PlannedPart,
+    pub now: Option<Redacted>,
+    pub earlier: Option<Redacted>,
+}
+
+fn content(spec: &Value) -> SpecContent {
+    json_decoder::content(&mut spec.clone())
+}
+
+fn has_parts(content: &SpecContent, copy: &SpecCopy) -> bool {
+    PartsHash::of(&content.template.parts) == copy.template
+        && copy.outer.as_ref().is_none_or(|outer| PartsHash::of(&content.outer.parts) == *outer)
+}
+
+impl ServiceRevision {
+    /// Returns the state of the service with regard to a step.
+    pub fn step_state(&self, step: &ImageStep) -> SpecEditState {
+        let Some(restore) = step.restore() else { return self.edit_state(&step.edits) };
+        let (content, places) = (content(&self.spec), &self.service.places);
+        let number = |value: &Option<Value>| value.as_ref().and_then(Value::as_u64).unwrap_or(0);
+        let is_at = |direction| {
+            let end = restore.toward(direction);
+            let platforms = spec_fields::at(&self.spec, &format!("{PLACEMENT}/Platforms"));
+            places.image == step.toward(direction)
+                && (platforms, number(&places.force.value)) == (end.platforms.as_ref(), number(&end.force))
+                && has_parts(&content, &end.copy)
+        };
+        match (is_at(Direction::Forward), is_at(Direction::Back)) {
+            (true, _) => SpecEditState::After,
+            (false, true) => SpecEditState::Before,
+            (false, false) => SpecEditState::Diverged,
+        }
+    }
+
+    pub(super) fn previous_spec(&self) -> Option<Value> {
+        serde_json::from_str(self.previous.as_ref()?).ok()
+    }
+
+    /// Returns whether the engine's previous spec has these parts.
+    pub(crate) fn previous_has(&self, copy: &SpecCopy) -> bool {
+        self.service.compared.as_ref().is_some_and(|specs| has_parts(&specs.previous, copy))
+    }
+
+    /// Returns the text of the spec that a step leads to. `source` is the copy that it needs.
+    pub(super) fn planned(
+        &self,
+        step: &ImageStep,
+        direction: Direction,
+        source: Option<&SourceSpec>,
+    ) -> Result<String, String> {
+        let spliced = |raw: &str, edits: &[SpecEdit], direction| {
+            splice::splice(raw, edits, direction).map_err(|why| why.to_string())
+        };
+        let (Some(parts), Some(restore)) = (&step.parts, step.restore()) else {
+            return spliced(&self.raw, &step.edits, direction);
+        };
+        let SourceSpec(source) = source.ok_or("the copy of the earlier revision was not read")?;
+        let result = restored(&self.spec, source, parts, restore.toward(direction), step.toward(direction))?;
+        let member = |path: &str| {
+            let (before, after) = (self.spec.pointer(path).cloned(), result.pointer(path).cloned());
+            (before != after).then(|| SpecEdit { path: path.to_owned(), before, after, kept: false })
+        };
+        let edits: Vec<SpecEdit> = [TEMPLATE, "/EndpointSpec", "/Labels"].into_iter().filter_map(member).collect();
+        let order: Vec<SpecEdit> = step.edits.iter().filter(|edit| edit.path == UPDATE_POLICY).cloned().collect();
+        spliced(&spliced(&self.raw, &edits, Direction::Forward)?, &order, direction)
+    }
+}
+
+/// Returns a spec with the parts that a step takes from another one.
+fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, image: &str) -> Result<Value, String> {
+    let mut result = spec.clone();
+    for part in parts.others(true) {
+        spec_parts::copy_part(&mut result, source, &part.key);
+    }
+    let mixed = content(&result);
+    if !has_parts(&mixed, &end.copy) {
+        return Err("its parts do not give the revision that the plan showed".to_owned());
+    }
+    if mixed.template.parts == content(source).template.parts {
+        // The engine keeps only the tasks whose template has the very same text.
+        spec_parts::set(&mut result, TEMPLATE, source.get("TaskTemplate").cloned());
+        spec_parts::set(&mut result, "/TaskTemplate/Runtime", spec.pointer("/TaskTemplate/Runtime").cloned());
+    }
+    spec_parts::set(&mut result, IMAGE, Some(image.into()));
+    spec_parts::set(&mut result, &format!("{PLACEMENT}/Platforms"), end.platforms.clone());
+    spec_parts::set(&mut result, FORCE, end.force.clone());
+    Ok(result)
+}
+
+impl Docker {
+    /// Finds the copy of a revision in a service's specs or among its tasks; `None` if it is gone. The same text comes first,
+    /// and of those, one with this image.
+    pub(crate) async fn find_copy(
+        &self,
+        now: &ServiceRevision,
+        copy: &SpecCopy,
+        image: &str,
+    ) -> Result<Option<SourceSpec>, DockerError> {
+        #[derive(Deserialize)]
+        struct TaskJson {
+            #[serde(rename = "Spec", default)]
+            spec: Value,
+        }
+        let filters = filters(&[("service", &[now.service.id.as_str()])]);
+        let tasks: Option<Vec<TaskJson>> = self.get("reading the tasks", &format!("/tasks?{filters}")).await?;
+        // Tasks have no ports or labels of the service.
+        let of_tasks = tasks
+            .into_iter()
+            .flatten()
+            .filter(|_| copy.outer.is_none())
+            .map(|task| spec_fields::with_template(task.spec));
+        let ranked = of_tasks.chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(|spec| {
+            let content = content(&spec);
+            let rank = (copy.text.as_ref() == Some(&content.text), spec.pointer(IMAGE).is_some_and(|own| own == image));
+            has_parts(&content, copy).then_some((rank, spec))
+        });
+        Ok(ranked.max_by_key(|(rank, _)| *rank).map(|(_, spec)| SourceSpec(spec)))
+    }
+
+    /// Reads the values of the parts that a step restores or offers, as the engine has them now; `None` if the copy of the earlier
+    /// revision is gone.
+    ///
+    /// # Errors
+    /// A fault if the service or its tasks cannot be read.
+    pub async fn part_values(&self, step: &ImageStep) -> Result<Option<Vec<PartValues>>, DockerError> {
+        let Some(parts) = &step.parts else { return Ok(Some(Vec::new())) };
+        let now = self.get_for_update(&step.service).await?;
+        let Some(SourceSpec(source)) = self.find_copy(&now, &parts.source, &step.to.image).await? else {
+            return Ok(None);
+        };
+        let value = |spec: &Value, part: &PlannedPart| {
+            let words =
+                |value: &&Value| value.as_str().map_or_else(|| spec_parts::meaning(value).to_string(), str::to_owned);
+            let values: Vec<String> = spec_parts::values(spec, &part.key).iter().map(words).collect();
+            (!values.is_empty()).then(|| Redacted::new(clean(&values.join(" "))))
+        };
+        let values = |part: &PlannedPart| PartValues {
+            part: part.clone(),
+            now: value(&now.spec, part),
+            earlier: value(&source, part),
+        };
+        Ok(Some(parts.list.iter().filter(|part| !part.is_image()).map(values).collect()))
+    }
+}

@@ -1,0 +1,236 @@
+//! The parts of a spec: how it is cut into them, and how those of another spec are put in their place.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+use super::json_decoder::text;
+use super::spec_fields::{DEEP, entries, is_empty};
+use pinnace_core::sanitize::clean;
+use pinnace_core::secret_reference::SecretKind;
+use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
+
+const LABELS: &str = "/Labels";
+const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";
+const ENVIRONMENT: &str = "/TaskTemplate/ContainerSpec/Env";
+const SECRETS: &str = "/TaskTemplate/ContainerSpec/Secrets";
+const CONFIGS: &str = "/TaskTemplate/ContainerSpec/Configs";
+const NETWORKS: &str = "/TaskTemplate/Networks";
+
+/// Lists the parts of a task template from which the editable fields were stripped.
+pub(super) fn of_template(template: &Value) -> Vec<SpecPart> {
+    let mut parts = Vec::new();
+    add_parts(template, TEMPLATE, &mut parts);
+    parts.sort_by(|one, other| one.key.cmp(&other.key));
+    parts
+}
+
+/// Lists the parts of a service's spec of which its tasks keep no copy.
+pub(super) fn outer(spec: &Value) -> Vec<SpecPart> {
+    let mut parts = Vec::new();
+    // The engine's default, which some clients write out.
+    let is_default = |ports: &&Value| is_zero(&ports["Ports"]) && ports["Mode"] != "dnsrr";
+    for (path, value) in
+        [(PORTS, spec.pointer(PORTS).filter(|ports| !is_default(ports))), (LABELS, spec.pointer(LABELS))]
+    {
+        add_parts(value.unwrap_or(&Value::Null), path, &mut parts);
+    }
+    parts
+}
+
+fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
+    let mut add = |name: String, values: &[&Value]| {
+        let fingerprint = Fingerprint::of(&values.iter().map(|value| meaning(value)).collect::<Value>().to_string());
+        let references = values.iter().flat_map(|value| references(path, value)).collect();
+        parts.push(SpecPart { key: PartKey { path: path.to_owned(), name }, fingerprint, references });
+    };
+    if let Some(named) = named_entries(path, value) {
+        for (name, values) in named {
+            add(name, &values);
+        }
+    } else if let Some(members) = value.as_object().filter(|_| DEEP.contains(&path)) {
+        for (key, inner) in members {
+            add_parts(inner, &format!("{path}/{key}"), parts);
+        }
+    } else if !is_zero(value) {
+        add(String::new(), &[value]);
+    }
+}
+
+/// Groups the entries of a field by their names; `None` if the field is one part.
+fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
+    let mut named: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
+    match path {
+        LABELS | CONTAINER_LABELS => {
+            for ((name, _), values) in
+                entries(Some(value), "").into_iter().filter(|((name, _), _)| !is_bookkeeping(name))
+            {
+                named.entry(clean(name)).or_default().extend(values);
+            }
+        }
+        ENVIRONMENT | MOUNTS | SECRETS | CONFIGS => {
+            for entry in value.as_array().into_iter().flatten() {
+                named.entry(entry_name(entry)).or_default().push(entry);
+            }
+        }
+        _ => return None,
+    }
+    Some(named)
+}
+
+/// Returns the name of a variable, or the place in the container of a mount, secret or config: a new version of a secret takes the
+/// place of the old one.
+fn entry_name(entry: &Value) -> String {
+    match entry.as_str() {
+        // A text without a value may be anything, also the rest of a secret.
+        Some(variable) => variable.split_once('=').map(|(name, _)| clean(name)).unwrap_or_default(),
+        None => text(entry, "/Target") + &text(entry, "/File/Name"),
+    }
+}
+
+fn references(path: &str, value: &Value) -> Vec<PartReference> {
+    let file = |kind, key: &str| PartReference::File {
+        kind,
+        id: text(value, &format!("/{key}ID")),
+        name: text(value, &format!("/{key}Name")),
+    };
+    match path {
+        SECRETS => vec![file(SecretKind::Secret, "Secret")],
+        CONFIGS => vec![file(SecretKind::Config, "Config")],
+        MOUNTS => Some(text(value, "/Source"))
+            .filter(|source| !source.is_empty())
+            .map(PartReference::Source)
+            .into_iter()
+            .collect(),
+        NETWORKS => {
+            value.as_array().into_iter().flatten().map(|one| PartReference::Network(text(one, "/Target"))).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns a value without the members that the engine takes as absent.
+pub(super) fn meaning(value: &Value) -> Value {
+    match value {
+        Value::Object(members) => members
+            .iter()
+            .filter(|(_, inner)| !is_zero(inner))
+            .map(|(key, inner)| (key.clone(), meaning(inner)))
+            .collect(),
+        Value::Array(list) => list.iter().map(meaning).collect(),
+        scalar => scalar.clone(),
+    }
+}
+
+/// Returns whether a value is empty, or the zero of its type, which the engine writes for what a client left out.
+fn is_zero(value: &Value) -> bool {
+    match value {
+        Value::Object(members) => members.values().all(is_zero),
+        _ => is_empty(Some(value)) || *value == false || *value == 0 || *value == "",
+    }
+}
+
+/// Returns the values of a part in a spec; empty if the spec lacks it.
+pub(super) fn values<'a>(spec: &'a Value, key: &PartKey) -> Vec<&'a Value> {
+    let Some(field) = spec.pointer(&key.path) else { return Vec::new() };
+    named_entries(&key.path, field).map_or_else(|| vec![field], |mut named| named.remove(&key.name).unwrap_or_default())
+}
+
+/// Gives a spec one part as another spec has it, or removes the part if that lacks it.
+pub(super) fn copy_part(spec: &mut Value, source: &Value, key: &PartKey) {
+    let (own, earlier) = (spec.pointer(&key.path), source.pointer(&key.path));
+    let field = match key.path.as_str() {
+        LABELS | CONTAINER_LABELS => {
+            let labels = |field: Option<&Value>, is_wanted: bool| {
+                let all = field.and_then(Value::as_object).cloned().unwrap_or_default();
+                all.into_iter().filter(move |(name, _)| (clean(name) == key.name) == is_wanted)
+            };
+            Some(labels(own, false).chain(labels(earlier, true)).collect())
+        }
+        ENVIRONMENT | MOUNTS | SECRETS | CONFIGS => {
+            let mut list = own.and_then(Value::as_array).cloned().unwrap_or_default();
+            let at = list.iter().position(|entry| entry_name(entry) == key.name).unwrap_or(list.len());
+            list.retain(|entry| entry_name(entry) != key.name);
+            list.splice(at..at, values(source, key).into_iter().cloned());
+            Some(list.into())
+        }
+        _ => earlier.cloned(),
+    };
+    set(spec, &key.path, field);
+}
+
+/// Sets the value at a path and creates its parents, or removes it.
+pub(super) fn set(spec: &mut Value, path: &str, value: Option<Value>) {
+    let Some((parents, key)) = path.rsplit_once('/') else { return };
+    let Some(value) = value else {
+        return drop(spec.pointer_mut(parents).and_then(Value::as_object_mut).and_then(|parent| parent.remove(key)));
+    };
+    let mut place = spec;
+    for name in path.split('/').skip(1) {
+        if !place.is_object() {
+            *place = Map::new().into();
+        }
+        place = &mut place[name];
+    }
+    *place = value;
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use pinnace_core::swarm::PartsHash;
+
+    fn template(container: &Value) -> Value {
+        json!({ "ContainerSpec": container })
+    }
+
+    /// The journal stores this hash.
+    #[test]
+    fn the_hash_of_parts_stays() {
+        let parts = of_template(&template(
+            &json!({"Env": ["A=1"], "Args": ["-v"], "Secrets": [{"SecretID": "x", "File": {"Name": "pw"}}]}),
+        ));
+        assert_eq!(json!(PartsHash::of(&parts)), "HASH");
+    }
+
+    #[test]
+    fn templates_that_mean_the_same_have_the_same_parts() {
+        let parts = |container: Value| of_template(&json!({ "ContainerSpec": container, "Resources": {} }));
+        let plain = parts(json!({"Env": ["A=1", "B=hunter2"], "Privileges": null}));
+        let rewritten = json!({"Env": ["B=hunter2", "A=1"], "DNSConfig": {}, "Privileges": {"NoNewPrivileges": false}});
+        assert_eq!(plain, parts(rewritten));
+        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=other"]})));
+        assert_ne!(plain, parts(json!({"Env": ["A=1", "B=hunter2"], "User": "app"})));
+        assert!(!format!("{plain:?}{:?}", parts(json!({"Env": ["hunter2"]}))).contains("hunter2"));
+    }
+
+    #[test]
+    fn order_empty_values_and_bookkeeping_make_no_other_parts() {
+        let one = json!({"Env": ["A=1", "B=2"], "Labels": {"com.docker.stack.namespace": "a"}});
+        let other = json!({"Env": ["B=2", "A=1"], "DNSConfig": {}, "Init": false});
+        assert_eq!(of_template(&template(&one)), of_template(&template(&other)));
+        assert_ne!(
+            of_template(&template(&json!({"Args": ["ab"]}))),
+            of_template(&template(&json!({"Args": ["a", "b"]})))
+        );
+    }
+
+    #[test]
+    fn copying_each_part_gives_the_other_spec() {
+        let spec = |container: Value, labels: Value| json!({"Labels": labels, "TaskTemplate": template(&container)});
+        let secret = |name: &str| json!([{"SecretName": name, "File": {"Name": "pw"}}]);
+        let now =
+            spec(json!({"Env": ["A=2", "NEW=1", "bare"], "Secrets": secret("v3"), "User": "x"}), json!({"a": "2"}));
+        let earlier =
+            spec(json!({"Env": ["OLD=1", "A=1"], "Secrets": secret("v2"), "Args": ["-v"]}), json!({"b": "1"}));
+        let parts = |spec: &Value| [of_template(&spec["TaskTemplate"]), outer(spec)].concat();
+        let mut mixed = now.clone();
+        for part in [parts(&now), parts(&earlier)].concat() {
+            copy_part(&mut mixed, &earlier, &part.key);
+        }
+        assert_eq!(parts(&mixed), parts(&earlier));
+        assert!(!format!("{:?}", parts(&now)).contains("bare"));
+    }
+}

@@ -1,0 +1,101 @@
+//! The restoring of update policies that stood in for a service's own during a rollback.
+//!
+//! The slot names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
+//! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
+
+use super::service::tasks;
+use super::spec_edit::{self, RETRY, TRIES};
+use crate::docker::ServiceRevision;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+use pinnace_core::journal::StepState;
+use pinnace_core::plan::ImageStep;
+use pinnace_core::swarm::{Task, TaskState, UpdateState};
+
+impl ChangeRun {
+    /// Returns the steps whose services may have a temporary policy.
+    fn paced_steps(&self) -> Vec<(usize, ImageStep)> {
+        let is_paced = |step: &ImageStep| self.policies.iter().any(|policy| policy.service == step.service);
+        let steps = self.record.plan.image_updates().filter(|placed| is_paced(placed.image));
+        steps.map(|placed| (placed.at, placed.image.clone())).collect()
+    }
+
+    /// Restores the policies of the services that have arrived.
+    pub(super) async fn restore_settled_policies(&mut self) -> Result<(), LeaseLost> {
+        for (at, step) in self.paced_steps() {
+            if self.doubt.is_none() && matches!(self.state_of(at), StepState::Done | StepState::RolledBack) {
+                self.restore_policy(&step).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Restores all policies before a change ends. Returns why that has to wait for an operator, if it does.
+    pub(in crate::execute) async fn restore_all_policies(&mut self) -> Result<Option<String>, LeaseLost> {
+        let mut obstacle = None;
+        for (at, step) in self.paced_steps() {
+            let is_answered = self.is_kept_by_order || self.progress.passed.contains(&at);
+            let harm = if is_answered { None } else { self.harm_of_restoring(at, &step).await? };
+            match harm {
+                Some(harm) => {
+                    obstacle = Some(format!(
+                        "{} still has a temporary update policy: restoring its own {harm}",
+                        self.record.plan.steps[at].name
+                    ))
+                }
+                None => self.restore_policy(&step).await?,
+            }
+        }
+        Ok(obstacle)
+    }
+
+    /// Says what the write that restores a policy would cost besides. Any write continues a paused rollout, and overwrites the
+    /// previous spec.
+    async fn harm_of_restoring(&mut self, at: usize, step: &ImageStep) -> Result<Option<&'static str>, LeaseLost> {
+        let Some(now) = spec_edit::read(step, self, &mut 0).await?.filter(ServiceRevision::is_paced) else {
+            return Ok(None);
+        };
+        let (service, state) = (&now.service, self.state_of(at));
+        if matches!(state, StepState::Done | StepState::RolledBack) {
+            return Ok(None);
+        }
+        let is_over = service.update.as_ref().is_none_or(|update| update.state == UpdateState::Completed);
+        let is_old = |task: &Task| task.image != service.image() || task.rest.as_deref() != Some(&service.template);
+        let runs = |task: &Task| task.state == TaskState::Running && task.desired == TaskState::Running;
+        let tasks = tasks(&self.cluster.docker, &service.id).await;
+        if !is_over && tasks.map_or(true, |tasks| tasks.iter().any(|task| runs(task) && is_old(task))) {
+            return Ok(Some("would continue the rollout, and replace tasks that still run"));
+        }
+        let is_last_copy =
+            step.restore().is_some_and(|restore| !restore.origin_failed && now.previous_has(&restore.from.copy));
+        Ok(is_last_copy.then_some("would drop the engine's copy of the revision that ran before"))
+    }
+
+    /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the slot.
+    async fn restore_policy(&mut self, step: &ImageStep) -> Result<(), LeaseLost> {
+        let mut tries = 0;
+        while let Some(now) = spec_edit::read(step, self, &mut tries).await? {
+            // Another write would continue a rollout that the first one has resumed.
+            let is_quiet =
+                matches!(now.service.update.as_ref().map(|update| &update.state), None | Some(UpdateState::Completed));
+            let has_arrived = self.paced_steps().iter().any(|(at, paced)| {
+                paced.service == step.service && matches!(self.state_of(*at), StepState::Done | StepState::RolledBack)
+            });
+            if !(now.is_paced() || (is_quiet && has_arrived && now.was_paced(&self.policies))) {
+                break;
+            }
+            self.keeper.fresh().await?;
+            match self.cluster.docker.post_own_policy(&now).await {
+                Ok(_) if tries < TRIES => {}
+                Err(fault) if tries < TRIES && !fault.is_final() => tokio::time::sleep(RETRY).await,
+                Err(fault) => return Err(LeaseLost::Stuck(fault.to_string())),
+                Ok(_) => {
+                    return Err(LeaseLost::Stuck(format!("{} keeps its temporary update policy", now.service.name)));
+                }
+            }
+            tries += 1;
+        }
+        self.policies.retain(|policy| policy.service != step.service);
+        self.write(|_| ()).await
+    }
+}
