@@ -260,7 +260,7 @@ pub enum Verb {
         /// Edit of the pins in force
         #[command(flatten)]
         edit: PinEditArgs,
-        /// Resolve drift: update the services to their pins, or pin what they run
+        /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
         #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
         #[arg(conflicts_with_all = ["pin", "unpin", "pins"], help_heading = "Pins")]
         drift: Option<DriftChoice>,
@@ -283,7 +283,7 @@ pub enum Verb {
         /// Edit of the pins in force
         #[command(flatten)]
         edit: PinEditArgs,
-        /// Resolve drift: update the services to their pins, or pin what they run
+        /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
         #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
         #[arg(conflicts_with_all = ["pin", "unpin", "pins"], help_heading = "Pins")]
         drift: Option<DriftChoice>,
@@ -742,7 +742,7 @@ pub enum DriftChoice {
     /// Update the services to their pins
     #[value(alias = "back")]
     ToPin,
-    /// Pin what the services run; no service is touched
+    /// Pin what the services run, and accept what is back after a rollback; no service is touched
     Accept,
 }
 

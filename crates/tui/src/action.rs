@@ -32,7 +32,7 @@ actions! {
     PickImage, "pick-image", "change image", "Lists the tags to change the image of this service to, the newest like it first; the picked one opens the plan that pins it.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
-    AcceptDrift, "accept-drift", "accept", "Opens the plan that pins what another client deployed; it updates no service.";
+    AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another client deployed, against a pin or a rollback; it updates no service.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";

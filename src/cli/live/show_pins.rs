@@ -84,12 +84,13 @@ struct PermanentFixReport {
     fix: PermanentFix,
 }
 
-/// Prints the permanent fix of a group's pins; its notes go to the error stream.
+/// Prints the permanent fix of a group's pins and rollbacks; its notes go to the error stream.
 pub async fn permanent(stage: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let group = selector::group(&world, group)?;
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);
+    super::returned::read(&session, &mut world, Some(&group)).await?;
     let mut facts = session.facts();
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
     let nothing = || PermanentFix {

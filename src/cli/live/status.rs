@@ -1,17 +1,23 @@
 //! `pinnace status`: shows what runs and what is wrong.
 
-use super::node_conditions;
+use std::collections::BTreeMap;
+
+use super::{node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
-use pinnace_core::history::NodeCondition;
+use pinnace_core::history::returned::Returned;
+use pinnace_core::history::{NodeCondition, changed_since_good};
+use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
 use pinnace_core::journal::GroupHistory;
-use pinnace_core::sanitize::clean;
+use pinnace_core::sanitize::{clean, quoted};
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
+use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{
-    StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusService,
+    StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
+    StatusService,
 };
 use pinnace_core::world::World;
 
@@ -21,19 +27,46 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     let only = group.map(|name| selector::group(&world, name)).transpose()?;
-    let mut status = status(&session.name, &world, only.as_ref());
+    let returned = returned::read(&session, &mut world, only.as_ref()).await.unwrap_or_else(|failure| {
+        session.out.note(&format!(
+            "warning: whether something that was rolled back is back is not known: {}",
+            failure.message
+        ));
+        BTreeMap::new()
+    });
+    let now = session.cluster.docker.clock().now();
+    let mut status = status(&session.name, &world, only.as_ref(), (&returned, now));
     let conditions = add_conditions(&session, &mut world, &mut status).await;
     if json {
         session.out.json(&status);
     } else {
-        text(&session.out, &status, &conditions);
+        text(&session.out, &status, &conditions, now);
+        hint_at_returned(&session, &status);
         unfinished(&session, &world, only.as_ref());
     }
     let trouble =
         world.services.values().filter(|service| only.as_ref().is_none_or(|only| GroupKey::of(service) == *only));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());
     let is_blocked = world.degradation().is_some_and(|limit| limit.blocks_changes());
+    let trouble = trouble || !returned.is_empty();
     Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
+}
+
+/// Prints what can be done about each service that has again what was rolled back.
+fn hint_at_returned(session: &Session, status: &StatusOutput) {
+    let cluster = session.option();
+    for service in status.services.iter().filter(|service| service.returned.is_some()) {
+        let (name, group) = (quoted(&service.name), quoted(&service.group));
+        // Of a service that is well, a rollback restores only the image.
+        let needs_choice = service.changed.is_none() && service.returned.iter().any(|back| !back.parts.is_empty());
+        let undo = if needs_choice {
+            format!("choose a revision to go back to with `pinnace history {name}{cluster}`")
+        } else {
+            format!("undo that with `pinnace rollback {name}{cluster}`")
+        };
+        let keep = format!("keep it with `pinnace apply {group} --drift=accept{cluster}`");
+        session.out.note(&clean(&format!("{name} has again what was rolled back: {undo}, or {keep}")));
+    }
 }
 
 /// Prints which changes are unfinished.
@@ -70,7 +103,12 @@ async fn add_conditions(session: &Session, world: &mut World, status: &mut Statu
 }
 
 /// Creates the status document of a cluster; `only` limits the services to one group.
-pub fn status(cluster: &str, world: &World, only: Option<&GroupKey>) -> StatusOutput {
+fn status(
+    cluster: &str,
+    world: &World,
+    only: Option<&GroupKey>,
+    (returned, now): (&BTreeMap<ServiceId, Returned>, Time),
+) -> StatusOutput {
     let node = |node: &Node| StatusNode {
         hostname: node.hostname.clone(),
         role: node.role.to_string(),
@@ -81,7 +119,10 @@ pub fn status(cluster: &str, world: &World, only: Option<&GroupKey>) -> StatusOu
     let shown = world.services.values().filter(|service| only.is_none_or(|only| GroupKey::of(service) == *only));
     let mut services: Vec<(HealthState, StatusService)> = shown
         .filter_map(|service| Some((service, world.health(&service.id)?)))
-        .map(|(service, health)| (health.state, row(service, health)))
+        .map(|(service, health)| {
+            let returned = returned.get(&service.id).map(|back| returned_of(back, now));
+            (health.state, StatusService { returned, ..row(world, service, health) })
+        })
         .collect();
     services.sort_by(|(a_state, a), (b_state, b)| {
         (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
@@ -99,7 +140,25 @@ pub fn status(cluster: &str, world: &World, only: Option<&GroupKey>) -> StatusOu
     }
 }
 
-fn row(service: &Service, health: &Health) -> StatusService {
+fn ago(at: Time, now: Time) -> String {
+    format!("{} ago", age(now.since(at)))
+}
+
+fn returned_of(returned: &Returned, now: Time) -> StatusReturned {
+    let decision = &returned.decision;
+    StatusReturned {
+        change: decision.change.clone(),
+        by: Some(decision.by.clone()).filter(|by| !by.is_empty()),
+        at: decision.at,
+        reason: Some(decision.why.clone()).filter(|why| !why.is_empty()),
+        image: returned.image.clone(),
+        parts: returned.parts.clone(),
+        text: returned.describe(|at| ago(at, now)),
+    }
+}
+
+fn row(world: &World, service: &Service, health: &Health) -> StatusService {
+    let changed = changed_since_good(world, &GroupKey::of(service), service).filter(|changed| changed.has_parts);
     let error = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
     StatusService {
         name: service.name.clone(),
@@ -122,10 +181,12 @@ fn row(service: &Service, health: &Health) -> StatusService {
             memory_limit: crashes.memory_limit,
             text: crashes.describe_all(),
         }),
+        changed: changed.map(|changed| StatusChanged { text: changed.words, at: changed.at }),
+        returned: None,
     }
 }
 
-fn text(out: &Out, status: &StatusOutput, conditions: &[String]) {
+fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
     let mut rows = vec![["NODE", "ROLE", "STATE", "AVAILABILITY"].map(str::to_owned).to_vec()];
     for node in &status.nodes {
         rows.push(vec![node.hostname.clone(), node.role.clone(), node.state.clone(), node.availability.clone()]);
@@ -143,6 +204,13 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String]) {
             format!("{}/{}", service.running, service.desired),
             out::short(&service.image),
         ]);
+        if let Some(returned) = &service.returned {
+            rows.push(vec![String::new(), format!("  ↳ {}", returned.text)]);
+        }
+        if let Some(changed) = &service.changed {
+            let when = changed.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
+            rows.push(vec![String::new(), format!("  ↳ changed{when}: {}", clean(&changed.text))]);
+        }
         if let Some(error) = &service.error {
             rows.push(vec![String::new(), format!("  ↳ {error}")]);
         }

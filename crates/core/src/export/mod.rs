@@ -1,5 +1,5 @@
-//! The permanent fix: the pinned images in the format of the tool that owns the services, so that its next deploy or
-//! reconcile brings the same images.
+//! The permanent fix: the pinned and the restored images in the format of the tool that owns the services, so that its next
+//! deploy or reconcile brings the same images. Other parts that a rollback restored are named, without their values.
 //!
 //! For a database this is a part of its spec in the format of pgEdge's control plane
 //! (`github.com/pgEdge/control-plane`, `api/apiv1/design/database.go`), for a stack the lines of its stack
@@ -8,8 +8,12 @@
 mod pgedge;
 mod replicas;
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
+use crate::history::returned::{self, Restored};
+use crate::id::ServiceId;
 use crate::image::ImageRef;
 use crate::pins;
 use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, effective};
@@ -57,7 +61,7 @@ impl std::fmt::Display for FixFormat {
 pub struct PermanentFix {
     /// The format of the text.
     pub form: FixFormat,
-    /// The names of everything that the text sets an image for: `the database`, `n1`, `api`.
+    /// The names of everything that the text is about: `the database`, `n1`, `api`.
     pub holds: Vec<String>,
     /// The text, without a trailing line feed.
     pub text: String,
@@ -74,9 +78,9 @@ impl PermanentFix {
 }
 
 /// Creates the fix for a pin document: the one in force, or an edited one with `before` as the one
-/// in force. `None` if it pins nothing.
+/// in force. It also keeps what rollbacks restored in the group. `None` if there is neither.
 pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
-    FixInput { group, doc, before, units: &[], world, facts }.fix()
+    FixInput { group, doc, before, units: &[], restored: returned::restored(world, group), world, facts }.fix()
 }
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
@@ -86,7 +90,11 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
     }
     let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
     let (doc, before) = (read(&plan.pins_after), read(&plan.pins_before));
-    FixInput { group: &plan.group, doc: &doc, before: &before, units: &plan.steps, world, facts }.fix()
+    let parts = plan.image_updates().filter(|placed| !placed.image.undoes_rollback).filter_map(|placed| {
+        Some((placed.image.service.clone(), Restored { image: None, parts: vec![placed.image.restored_parts()?] }))
+    });
+    let (group, units) = (&plan.group, &plan.steps);
+    FixInput { group, doc: &doc, before: &before, units, restored: parts.collect(), world, facts }.fix()
 }
 
 /// The input of a fix; `units` is empty unless it is made for a plan.
@@ -95,6 +103,8 @@ struct FixInput<'a> {
     doc: &'a PinDoc,
     before: &'a PinDoc,
     units: &'a [Step],
+    /// What rollbacks restored, by the ids of the services.
+    restored: BTreeMap<ServiceId, Restored>,
     world: &'a World,
     facts: &'a Facts,
 }
@@ -138,17 +148,40 @@ impl<'a> FixInput<'a> {
             let names = by_tag.iter().map(|one| clean(&one.service.name)).collect::<Vec<_>>().join(", ");
             notes.push(format!("tag only, and a tag may move: {names}"));
         }
-        if kept.is_empty() {
-            return None;
-        }
         let form = FixFormat::of(self.group);
         let (text, holds, more) = match form {
+            _ if kept.is_empty() => RenderedFix::default(),
             FixFormat::PgedgeApi => pgedge::fragment(self, &kept),
             FixFormat::StackFile => stack_file(&kept),
             FixFormat::Docker => command(&kept),
         };
         notes.extend(more);
-        (!text.is_empty()).then_some(PermanentFix { form, holds, text, notes })
+        let mut fix = PermanentFix { form, holds, text, notes };
+        self.add_parts(&mut fix);
+        (!fix.text.is_empty()).then_some(fix)
+    }
+
+    /// Names the parts besides the image that rollbacks restored. Their values are not known, so the operator has to edit them.
+    fn add_parts(&self, fix: &mut PermanentFix) {
+        let source = match fix.form {
+            FixFormat::PgedgeApi => "the database's spec",
+            FixFormat::StackFile => "the stack file",
+            FixFormat::Docker => "what deploys it",
+        };
+        // JSON has no comments.
+        let takes_comments = fix.form != FixFormat::PgedgeApi || fix.text.is_empty();
+        for service in self.world.members(self.group) {
+            let Some(restored) = self.restored.get(&service.id).filter(|one| !one.parts.is_empty()) else { continue };
+            let name = clean(&if fix.form == FixFormat::StackFile { member_of(service) } else { service.name.clone() });
+            let note = format!("{name}: undo in {source}: {}", clean(&restored.parts.join(" · ")));
+            if takes_comments {
+                fix.text = format!("{}\n# {note}", fix.text).trim_start().to_owned();
+            }
+            fix.notes.push(note);
+            if !fix.holds.contains(&name) {
+                fix.holds.push(name);
+            }
+        }
     }
 
     /// Returns the image that the fix sets for a service.
@@ -159,13 +192,17 @@ impl<'a> FixInput<'a> {
         }
         let moved = step.filter(|step| matches!(step.action, StepAction::Rollback | StepAction::Update));
         let wished = effective(self.group, self.doc, self.before, service, self.world, self.facts);
+        // A rollback keeps the pins in step, so a pin that differs is the later word.
+        let restored = self.restored.get(&service.id).and_then(|one| one.image.as_ref());
+        let restored = restored.filter(|_| wished.origin == ImageOrigin::Runs);
+        let moved = moved.and_then(Step::image).map(|image| &image.to.image).or(restored);
         let by_manifest = match &wished.origin {
             ImageOrigin::Runs if moved.is_none() => return Err(Omission::Unwished),
             ImageOrigin::Manifest(_) | ImageOrigin::FallBack => Some(wished.version.clone().unwrap_or_default()),
             ImageOrigin::Pin(_) | ImageOrigin::Runs => None,
         };
-        let text = match moved.and_then(Step::image) {
-            Some(image) => image.to.image.clone(),
+        let text = match moved {
+            Some(image) => image.clone(),
             None => self.resolved(service, &wished).ok_or(Omission::Out("image not known"))?,
         };
         let image = ImageRef::parse(&text).map_err(|_| Omission::Out("not a valid image reference"))?;

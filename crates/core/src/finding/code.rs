@@ -305,7 +305,7 @@ codes! {
         "Add them to the pins to keep them, or acknowledge it; `--unpin` clears a pin without this warning.";
         "pinnace's pins: a pin file replaces all pins of its group";
     Drifted = "drifted", "info":
-        "The service does not run the image of its pin in force: another client, or the engine, changed it.";
+        "The service does not run the image of its pin in force: another client, or the engine, changed it. In a plan that accepts drift, also what a service has again after a rollback took it out.";
         "pinned to 17.9-spock5.0.6-standard-2, runs my-custom-image: changed by another client, maybe the pgEdge control plane";
         "Press `=` (`--drift`) to plan the pin again, or `A` (`--drift=accept`) to pin what runs; pinnace plans neither automatically.";
         "pinnace's pins: a plan contains only what you edited";

@@ -592,6 +592,7 @@ mod tests {
             api: String::new(),
             pins_before: None,
             pins_after: None,
+            accepts: Vec::new(),
             steps: vec![unit],
             findings: Vec::new(),
             extra: serde_json::Map::new(),

@@ -45,6 +45,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         api: world.engine.api.clone(),
         pins_before: None,
         pins_after: None,
+        accepts: Vec::new(),
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         findings: Vec::new(),
         extra: UnknownKeys::new(),

@@ -12,6 +12,7 @@ mod health_watch;
 mod image_cache;
 mod node_condition;
 mod pins_in_force;
+pub mod returned;
 mod revisions;
 mod service_steps;
 mod service_update;

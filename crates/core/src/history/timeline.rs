@@ -266,7 +266,9 @@ fn describe_change(entry: &ChangeEntry) -> String {
     }
     let active: Vec<&Step> = record.plan.active().map(|(_, unit)| unit).collect();
     let Some(first) = active.first() else {
-        return if record.plan.changes_pins() { "pins only".to_owned() } else { "no change".to_owned() };
+        let plan = &record.plan;
+        let does_anything = plan.changes_pins() || !plan.accepts.is_empty();
+        return if does_anything { plan.describe_without_steps() } else { "no change".to_owned() };
     };
     let Values { from, to } = first.values(short);
     if first.image().is_none() {

@@ -426,6 +426,7 @@ mod tests {
             api: "1.45".into(),
             pins_before: None,
             pins_after: None,
+            accepts: Vec::new(),
             steps: Vec::new(),
             findings: Vec::new(),
             extra: serde_json::Map::new(),

@@ -256,6 +256,7 @@ mod tests {
             api: "1.45".into(),
             pins_before: None,
             pins_after: Some("image = \"pg:2\"\n".into()),
+            accepts: Vec::new(),
             steps: Vec::new(),
             findings: Vec::new(),
             extra: v1::UnknownKeys::new(),

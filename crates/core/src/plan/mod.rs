@@ -21,7 +21,7 @@ pub use concurrent_changes::{Interference, may_touch};
 pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
-pub use model::{ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
+pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
 pub use options::{CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, needs_stop_first};
 pub use planner::GUESSES;
 pub use planner::{PlanDraft, plan};

@@ -13,7 +13,7 @@ use super::stored::Unit;
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::id::{ChangeId, ServiceId};
 use crate::journal::{FIRST_VERSION, sorted_hash};
-use crate::swarm::{GroupKey, hex};
+use crate::swarm::{GroupKey, SpecCopy, hex};
 use crate::time::Time;
 
 /// The purpose of a plan.
@@ -90,11 +90,30 @@ pub struct Plan {
     /// The steps, in the order in which they are taken.
     #[serde(rename = "units")]
     pub steps: Vec<Step>,
+    /// What services have again although it was rolled back, and may keep from now on.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepts: Vec<Acceptance>,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
     #[serde(flatten)]
     pub extra: UnknownKeys,
+}
+
+/// The acceptance of what another client deployed again after a rollback took it out of a service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Acceptance {
+    pub service: ServiceId,
+    /// The service's name.
+    pub name: String,
+    /// The rollback that is overruled.
+    pub rollback: ChangeId,
+    /// The image, if that is back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image: Option<String>,
+    /// The revision, if its other parts are back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<SpecCopy>,
 }
 
 /// A step about an image, with its place in the plan.
@@ -246,6 +265,8 @@ impl Plan {
 pub fn identity(plan: &Plan) -> String {
     let steps: Vec<Value> = plan.steps.iter().map(|step| Unit::from(step).identity()).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
+    // A saved plan that accepts nothing keeps the id that an older program gave it.
+    let all = if plan.accepts.is_empty() { all } else { serde_json::json!([all, plan.accepts]) };
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
 }
 

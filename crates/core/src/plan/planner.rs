@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::concurrent_changes::{Interference, may_touch, touched_services};
 use super::duration::estimate;
-use super::{ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
+use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::{data_step, removed_secrets};
 use crate::finding::{Code, Finding, Guess, Severity, gathered};
@@ -34,9 +34,9 @@ pub struct PlanDraft {
 }
 
 impl Plan {
-    /// Returns whether the plan changes neither a service nor the pins.
+    /// Returns whether the plan changes neither a service nor the pins, and accepts nothing.
     pub fn has_nothing_to_do(&self) -> bool {
-        self.steps.iter().all(|step| step.action == StepAction::None) && !self.changes_pins()
+        self.steps.iter().all(|step| step.action == StepAction::None) && !self.changes_pins() && self.accepts.is_empty()
     }
 
     /// Returns whether the plan changes the pins in force.
@@ -72,6 +72,7 @@ pub(super) struct Planner<'a> {
     pub(super) now: Time,
     pub(super) kind: PlanKind,
     pub(super) steps: Vec<Step>,
+    pub(super) accepts: Vec<Acceptance>,
     pub(super) findings: Vec<Finding>,
     pub(super) wants: BTreeSet<FactQuery>,
     pub(super) pins_before: Option<String>,
@@ -101,6 +102,7 @@ impl<'a> Planner<'a> {
             now,
             kind,
             steps: Vec::new(),
+            accepts: Vec::new(),
             findings: Vec::new(),
             wants: BTreeSet::new(),
             pins_before: None,
@@ -277,6 +279,7 @@ impl<'a> Planner<'a> {
             pins_before: self.pins_before,
             pins_after: self.pins_after,
             steps: self.steps,
+            accepts: self.accepts,
             findings: self.findings,
             extra: serde_json::Map::new(),
         };

@@ -3,7 +3,7 @@
 use super::steps::node::task_forecast::at_most;
 use super::{Plan, PlanKind, Step, StepAction, Values};
 use crate::image::{ImageRef, image_at};
-use crate::name_list::plural;
+use crate::name_list::{join_names, plural};
 use crate::sanitize::clean;
 
 impl Plan {
@@ -27,7 +27,7 @@ impl Plan {
         };
         let lines = members_by(self.active().map(|(_, step)| step), what);
         if lines.is_empty() {
-            return "pins only".into();
+            return self.describe_without_steps();
         }
         let text = |(what, mut members): (String, Vec<&str>)| {
             let count = members.len();
@@ -53,7 +53,7 @@ impl Plan {
         if active.is_empty() {
             let blocked = self.steps.iter().filter(|step| step.action == StepAction::Blocked).count();
             return match blocked {
-                0 => "pins only: no service changes".to_owned(),
+                0 => format!("{}: no service changes", self.describe_without_steps()),
                 _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
             };
         }
@@ -79,7 +79,7 @@ impl Plan {
     /// Describes what the plan leads to in a few words: `rollback to 1.6@ab12`, `web to 3 replicas`.
     pub fn aim(&self) -> String {
         let mut active = self.active().map(|(_, step)| step);
-        let Some(first) = active.next() else { return "pins only".to_owned() };
+        let Some(first) = active.next() else { return self.describe_without_steps() };
         if self.kind == PlanKind::Nodes {
             return self.describe_nodes();
         }
@@ -92,6 +92,15 @@ impl Plan {
         let target = |step: &Step| step.values(str::to_owned).to;
         let more = if active.all(|step| target(step) == target(first)) { "" } else { " and others" };
         format!("{}{to}{more}", self.image_verb())
+    }
+
+    /// Describes a plan that takes no step: `pins only`, or `accept what is back in shop_api`.
+    pub(crate) fn describe_without_steps(&self) -> String {
+        let names: Vec<&str> = self.accepts.iter().map(|one| one.name.as_str()).collect();
+        if names.is_empty() {
+            return "pins only".to_owned();
+        }
+        clean(&format!("accept what is back in {}", join_names(&names, 2)))
     }
 
     /// Describes what happens to which nodes: `drain node-2, node-3`. The pause before a drain goes without saying.

@@ -14,8 +14,8 @@ use crate::swarm::SpecDifference;
 use crate::time::Time;
 
 pub use crate::plan::{
-    CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, TaskImpact,
-    UnknownKeys,
+    Acceptance, CandidateNode, ChangeRecord, CredentialOrigin, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction,
+    TaskImpact, UnknownKeys,
 };
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage};
@@ -90,6 +90,40 @@ pub struct StatusService {
     /// The newest crashes of tasks with the present image and template; absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub crashes: Option<StatusCrashes>,
+    /// What changed since the last revision that worked; absent unless the service fails and more than its image changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed: Option<StatusChanged>,
+    /// What it has again although it was rolled back; absent if nothing is back, or that was accepted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub returned: Option<StatusReturned>,
+}
+
+/// What changed in a failing service, in [`StatusService`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusChanged {
+    /// The difference in words, without the values of variables.
+    pub text: String,
+    /// The time at which the revision that worked was replaced; `null` if unknown.
+    pub at: Option<Time>,
+}
+
+/// What another client deployed again after a rollback, in [`StatusService`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusReturned {
+    /// The id of the rollback, or of the change that was ordered back.
+    pub change: ChangeId,
+    /// The operator who rolled it back; `null` if unknown.
+    pub by: Option<String>,
+    /// The time of the rollback; `null` if unknown.
+    pub at: Option<Time>,
+    /// The operator's reason; `null` without one.
+    pub reason: Option<String>,
+    /// The image that is back; `null` if only other parts are.
+    pub image: Option<String>,
+    /// The names of the other parts that are back, such as `environment.DB_URL`.
+    pub parts: Vec<String>,
+    /// All of this in a sentence.
+    pub text: String,
 }
 
 /// The newest crashes of a service in [`StatusService`].

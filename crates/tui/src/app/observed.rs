@@ -27,6 +27,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
         touched.extend(one.world.apply(seen, now));
     }
 
+    one.returned.update(&one.world, &touched, is_only_services);
     state.model.clusters.share_guards(cluster, &state.model.config.settings);
     state.follow_up.rows |= match (is_only_services, touched.is_empty()) {
         (false, _) => cluster_lists::outdate(&state.model, &mut state.fleet, cluster),

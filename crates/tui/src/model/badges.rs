@@ -1,9 +1,10 @@
 //! The badges beside the images of services, and what they mean.
 
 use pinnace_core::check::running_image_checks;
+use pinnace_core::history::returned;
 use pinnace_core::image::digest_of;
 use pinnace_core::registry::{Fact, Facts, LookupError, ResolvedImage};
-use pinnace_core::swarm::{HealthState, Service};
+use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::world::World;
 
 /// A badge beside a service's image.
@@ -11,6 +12,8 @@ use pinnace_core::world::World;
 pub enum Badge {
     /// A rollout that is paused, beside a state that says something worse or nothing of it.
     Paused,
+    /// An image or a revision that was rolled back, and that another client deployed again.
+    Returned,
     /// Drift: the service runs another image than the pin in force names.
     Drifted,
     /// An image that the registry no longer has.
@@ -31,8 +34,9 @@ pub enum Badge {
 
 impl Badge {
     /// All badges, in the order in which they stand beside an image.
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Paused,
+        Self::Returned,
         Self::Drifted,
         Self::Gone,
         Self::TagMoved,
@@ -47,6 +51,7 @@ impl Badge {
     pub fn label(self) -> &'static str {
         match self {
             Self::Paused => "paused",
+            Self::Returned => "returned",
             Self::Drifted => "drift",
             Self::Gone => "not found",
             Self::TagMoved => "tag moved",
@@ -66,7 +71,7 @@ impl Badge {
             Self::TagRemoved => Some("the image itself is still in the registry"),
             Self::BaseOld => Some("its base image has a newer build"),
             Self::ByTag => Some("a restart may update it"),
-            Self::Paused | Self::Drifted | Self::RolledBack | Self::Restarted => None,
+            Self::Paused | Self::Returned | Self::Drifted | Self::RolledBack | Self::Restarted => None,
         }
     }
 }
@@ -76,6 +81,9 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
     let mut marks = image_badges(service.image(), facts);
     if has_drifted {
         marks.push(Badge::Drifted);
+    }
+    if returned::of(world, &GroupKey::of(service), service).is_some() {
+        marks.push(Badge::Returned);
     }
     let health = world.health(&service.id);
     // The engine pauses the update of a one-shot because its task ended.

@@ -15,7 +15,9 @@ use pinnace_core::time::Time;
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
+use crate::model::badges::Badge;
 use crate::model::changes::{ChangeKey, ChangeStage, FailedTaskLogs, LocalChange};
+use crate::model::returned::ReturnedServices;
 
 /// The id of a cluster. It is assigned at the start and does not change while the console runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -144,6 +146,8 @@ pub struct ClusterState {
     /// By their ids, the services that do not run the image of their pin, with the image that it demands. The footer needs it for
     /// each frame, so it is worked out with the rows of the cluster.
     pub drifted: BTreeMap<ServiceId, String>,
+    /// The services that have again what was rolled back.
+    pub returned: ReturnedServices,
 }
 
 impl ClusterState {
@@ -183,16 +187,26 @@ impl ClusterState {
             recorder: Recorder::default(),
             is_wanted: false,
             drifted: BTreeMap::new(),
+            returned: ReturnedServices::default(),
         }
+    }
+
+    /// Counts the services that need attention: those in trouble, and those that have again what was rolled back.
+    pub(crate) fn needing_attention(&self) -> usize {
+        self.world.troubled() + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
     }
 
     /// Returns the worst state of the services that need attention, with their number in words: `2 failing`, or `3 issues` if
     /// their states differ or have a long word. `None` without any.
     pub(crate) fn trouble(&self) -> Option<(HealthState, String)> {
         let mut troubled = self.world.states().map(|(state, _)| state).filter(|state| state.is_trouble());
-        let worst = troubled.next()?;
-        let (best, count) = (troubled.next_back().unwrap_or(worst), self.world.troubled());
-        let is_short = worst == best && worst.label().len() <= SHORT;
+        let count = self.needing_attention();
+        let Some(worst) = troubled.next() else {
+            // They wait for an operator, as a paused rollout does.
+            return (count > 0).then(|| (HealthState::Paused, format!("{count} {}", Badge::Returned.label())));
+        };
+        let best = troubled.next_back().unwrap_or(worst);
+        let is_short = worst == best && count == self.world.troubled() && worst.label().len() <= SHORT;
         let word = if is_short { worst.label().to_owned() } else { plural(count, "issue") };
         Some((worst, format!("{count} {word}")))
     }

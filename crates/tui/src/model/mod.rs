@@ -7,6 +7,7 @@ pub mod changes;
 pub mod clusters;
 pub mod nodes;
 pub(crate) mod permanent_fix;
+pub(crate) mod returned;
 pub(crate) mod rollback;
 pub mod selection;
 pub(crate) mod service_settings;

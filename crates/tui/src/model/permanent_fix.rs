@@ -1,6 +1,7 @@
 //! The permanent fix for the selection: what to put into a stack file or a database's spec.
 
 use pinnace_core::export::PermanentFix;
+use pinnace_core::history::returned;
 use pinnace_core::plan::{Plan, PlanKind};
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::{export, pins};
@@ -21,7 +22,10 @@ fn can_keep(plan: &Plan) -> bool {
 /// Checks whether a permanent fix exists. The check is cheap and so approximate, because the footer repeats it for each frame.
 pub(crate) fn check(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
     let is_there = match selection.fix.clone()? {
-        FixSource::InForce => in_force(model, selection)?.is_some(),
+        FixSource::InForce => {
+            let world = &model.clusters[selection.cluster].world;
+            in_force(model, selection)?.is_some() || returned::has_restored(world, selection.group()?)
+        }
         FixSource::Edited { doc, in_force } => !doc.pins.is_empty() || !in_force.pins.is_empty(),
         FixSource::Plan(plan) => can_keep(plan),
     };

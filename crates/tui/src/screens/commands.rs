@@ -169,7 +169,9 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
         return Err(Unavailable::Unfinished);
     }
     history.pins().map_err(|_| Unavailable::Reading)?;
-    if due_images(model, selection).is_empty() {
+    let one = &model.clusters[selection.cluster];
+    let accepts_returned = how == DriftResolution::Accept && one.returned.any_in(&one.world, &group, &scope);
+    if !accepts_returned && due_images(model, selection).is_empty() {
         return Err(Unavailable::NoDrift);
     }
     Ok(Intent::plan(selection.cluster, Goal::Drift { group, scope, how }))

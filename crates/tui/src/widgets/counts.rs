@@ -51,7 +51,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
         return ClusterCounts::new(String::new(), StyleRole::Text);
     }
     let of = |wanted: HealthState| world.count(wanted);
-    let troubled = world.troubled();
+    let troubled = model.clusters[cluster].needing_attention();
     let all = world.services.len() + of(HealthState::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
     let (elsewhere, unfinished) = unfinished(model, cluster);

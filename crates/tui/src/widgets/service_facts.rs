@@ -1,6 +1,6 @@
 //! The facts about a service: its state, its image, and what is wrong with it.
 
-use pinnace_core::history::{describe_edits, drift};
+use pinnace_core::history::{describe_edits, drift, returned};
 use pinnace_core::image::{apart, short};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
@@ -31,6 +31,9 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
     pair("image", vec![(StyleRole::Text, clean(service.image()))]);
     let kind = format!(" {}", group.kind.as_str());
     pair("group", vec![(StyleRole::Text, clean(&group.name)), (StyleRole::Dim, kind)]);
+    if let Some(back) = returned::of(&cluster.world, group, service) {
+        pair("returned", vec![(StyleRole::Warning, back.describe(|at| ago_in_words(model, at)))]);
+    }
     if let Some(drift) = drift::here(&cluster.world, group, service) {
         let (due, _) = apart(&drift.due, &drift.has);
         pair(

@@ -358,6 +358,7 @@ pub fn change(
         api: "1.51".into(),
         pins_before: None,
         pins_after: units.first().map(|unit| format!("[node.{}]\nimage = \"{}\"\n", unit.1, unit.3)),
+        accepts: Vec::new(),
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),
         extra: serde_json::Map::new(),

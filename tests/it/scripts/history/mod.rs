@@ -6,6 +6,7 @@ mod events;
 mod history_events;
 mod journal;
 pub(crate) mod journal_faults;
+mod returned;
 mod run_evidence;
 mod service_events;
 mod unreadable_records;

@@ -82,6 +82,15 @@ impl TagCandidate {
         std::iter::once(self.tag.as_str()).chain(self.also.iter().map(String::as_str))
     }
 
+    /// Returns whether it is this image: by digest if both are known, because tags move; else by tag.
+    pub fn is(&self, image: &ImageRef) -> bool {
+        let is_same = match self.digest.as_ref().zip(image.digest.as_ref()) {
+            Some((own, other)) => own == other,
+            None => self.tags().any(|tag| image.tag.as_deref() == Some(tag)),
+        };
+        is_same && ImageRef::parse(&self.text).is_ok_and(|own| own.same_repository(image))
+    }
+
     /// Returns whether the listed repository is not known to have the image: only the version manifest names it.
     pub fn is_upstream(&self) -> bool {
         self.is_elsewhere || self.listed == Some(false)

@@ -343,6 +343,10 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
             if due_images(&state.model, selection)
                 .into_iter()
                 .any(|image| state.model.cluster().facts.is_gone(image)) => {}
+        // What is back after a rollback needs attention until this key accepts it.
+        Action::AcceptDrift if selection.service_id().is_ok_and(|id| state.model.cluster().returned.contains(id)) => {
+            wanted.insert(wanted.len().min(1), one);
+        }
         // Near the front if there is drift to resolve, or a pending task to explain.
         Action::ToPin | Action::Why => wanted.insert(wanted.len().min(1), one),
         _ => wanted.push(one),

@@ -11,7 +11,7 @@ use pinnace_core::check::running_image_checks::is_concerned;
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
-use pinnace_core::world::{ConnectionState, World};
+use pinnace_core::world::ConnectionState;
 
 use crate::model::Model;
 use crate::model::banner::problem;
@@ -81,18 +81,20 @@ impl ListRoom {
         if !model.all_clusters {
             return Self { page, fits_all: true };
         }
-        let worlds = || model.clusters.iter().map(|(_, one)| &one.world);
+        let all = || model.clusters.iter().map(|(_, one)| one);
         if fleet.flat {
-            let troubled: usize = worlds().map(World::troubled).sum();
+            let troubled: usize = all().map(ClusterState::needing_attention).sum();
             return Self { page: page.saturating_sub(model.clusters.count()) / troubled.max(1), fits_all: false };
         }
         // A service in trouble has up to two lines below it.
-        let lines = |world: &World| 1 + world.groups().count() + world.services.len() + 2 * world.troubled();
-        let lines: usize = worlds().map(lines).sum();
+        let lines = |one: &ClusterState| {
+            1 + one.world.groups().count() + one.world.services.len() + 2 * one.needing_attention()
+        };
+        let lines: usize = all().map(lines).sum();
         if lines <= page {
             return Self { page, fits_all: true };
         }
-        let troubled = worlds().filter(|world| world.troubled() > 0).count().max(1);
+        let troubled = all().filter(|one| one.needing_attention() > 0).count().max(1);
         let left = page.saturating_sub(model.clusters.count());
         Self { page: (left / troubled).max(LEAST), fits_all: false }
     }
@@ -331,7 +333,7 @@ fn build(
         return (with_flat_heading(model, cluster, rows, &view), drifted);
     }
     let needs_attention = matches!(one.world.link, ConnectionState::Lost { .. })
-        || one.world.troubled() > 0
+        || one.needing_attention() > 0
         || rows.iter().any(FleetRow::is_trouble);
     let is_open = || {
         let was_entered = list.is_some_and(|list| list.was_entered);

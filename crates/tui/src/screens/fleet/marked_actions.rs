@@ -12,7 +12,7 @@ use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
 
 use crate::action::Action;
 use crate::model::Model;
-use crate::model::clusters::ClusterId;
+use crate::model::clusters::{ClusterId, ClusterState};
 use crate::model::unavailable::Unavailable;
 use crate::prompts::FooterInputPurpose;
 use crate::screens::fleet::marks::{self, describe};
@@ -83,7 +83,7 @@ pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> 
         Action::ToPin | Action::AcceptDrift => {
             let mut ids =
                 groups.iter().flat_map(|((cluster, _), services)| services.keys().map(move |id| (*cluster, id)));
-            let has_any = ids.any(|(cluster, id)| model.clusters[cluster].drifted.contains_key(*id));
+            let has_any = ids.any(|(cluster, id)| has_drift_for(action, &model.clusters[cluster], id));
             if has_any { Ok(()) } else { Err(Unavailable::NoDrift) }
         }
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => {
@@ -160,7 +160,7 @@ fn goals(model: &Model, fleet: &FleetState, action: Action) -> Result<Vec<(Clust
         Action::ScaleDown => scaled(model, fleet, |now| Ok(ReplicaTarget::Count(now.saturating_sub(1)))),
         Action::ToPin | Action::AcceptDrift => {
             let how = if action == Action::ToPin { DriftResolution::Back } else { DriftResolution::Accept };
-            let is_wanted = |cluster, service: &Service| model.clusters[cluster].drifted.contains_key(&service.id);
+            let is_wanted = |cluster, service: &Service| has_drift_for(action, &model.clusters[cluster], &service.id);
             let goals = of_groups(model, fleet, is_wanted, |group, scope| Goal::Drift { group, scope, how });
             if goals.is_empty() { Err(Unavailable::NoDrift) } else { Ok(goals) }
         }
@@ -260,4 +260,9 @@ pub(crate) fn set_replicas(model: &mut Model, fleet: &FleetState, text: &str) ->
     let goals = scaled(model, fleet, |now| ReplicaTarget::read(text, now))?;
     warn_of_copies(model, fleet);
     Ok(Intent::Plan(goals))
+}
+
+/// Returns whether an action on drift has something to do in a service. What was rolled back is accepted also without a pin.
+fn has_drift_for(action: Action, one: &ClusterState, service: &str) -> bool {
+    one.drifted.contains_key(service) || (action == Action::AcceptDrift && one.returned.contains(service))
 }

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use pinnace_core::finding::Severity;
-use pinnace_core::history::{condition_queries, drift};
+use pinnace_core::history::{changed_since_good, condition_queries, drift, returned};
 use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::journal::{ChangeEntry, GroupHistory};
 use pinnace_core::plan::Scope;
@@ -663,15 +663,20 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
             lines.push(format!("pinned   {}, {}", clean(&drift.due), clean(&drift.key.to_string())));
             lines.push(format!("drift    {}", clean(&drift.describe())));
         }
+        let when = |at: Time| format!("{} {}", at.date(model.offset), at.clock(model.offset));
+        if let Some(back) = service.and_then(|service| returned::of(model.world(), &row.group, service)) {
+            lines.push(format!("returned {}", back.describe(|at| format!("on {}", when(at)))));
+            lines.push(format!("rollback {}", clean(&back.decision.change)));
+        }
+        let changed = service.and_then(|service| changed_since_good(model.world(), &row.group, service));
+        lines.extend(changed.filter(|one| one.has_parts).map(|one| format!("changed  {}", clean(&one.words))));
         let wrong = row.wrong.as_ref();
         lines.extend(wrong.filter(|wrong| wrong.waits).map(|wrong| format!("pending  {}", wrong.text)));
         let crashes = model.world().health(&id).and_then(|health| health.crashes.as_ref());
         lines.extend(crashes.map(|crashes| format!("crashes  {}", clean(&crashes.describe_all()))));
         lines.extend(wrong.and_then(|wrong| wrong.cause.as_ref()).map(|cause| format!("cause    {cause}")));
         if let Some(changed) = model.world().health(&id).and_then(|health| health.changed.as_ref()) {
-            let at = changed.at.map_or(String::new(), |at| {
-                format!("   replaced {} {}", at.date(model.offset), at.clock(model.offset))
-            });
+            let at = changed.at.map_or(String::new(), |at| format!("   replaced {}", when(at)));
             lines.push(format!("before   {}{at}", clean(&changed.from)));
         }
     } else if let Some(row) = fleet.row().and_then(FleetRow::service) {
@@ -705,6 +710,7 @@ pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> B
     let unread = world.histories().filter_map(newest_unread);
     let records = unread.filter(|(entry, _)| entry.slot.group().is_some_and(|group| exists(&group)));
     let mut wants: BTreeSet<FactQuery> = records.map(|(_, change)| FactQuery::Record(change)).collect();
+    wants.extend(model.clusters[cluster].returned.queries());
     if cluster == model.active {
         wants.extend(condition_queries(world).into_iter().chain(of_details(model, fleet)));
     }

@@ -93,10 +93,11 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     stops
 }
 
-/// Returns the rows of a cluster's services with drift that pass the filter, also those that are not listed now.
+/// Returns the rows of a cluster's services with drift, or with what was rolled back, that pass the filter, also those that are not listed now.
 fn drifted(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
     let world = &model.clusters[cluster].world;
-    let drifted = model.clusters[cluster].drifted.keys();
+    let one = &model.clusters[cluster];
+    let drifted = one.drifted.keys().chain(one.returned.ids().filter(|id| !one.drifted.contains_key(*id)));
     let services = drifted.filter_map(|id| world.services.get(id));
     let shown = services.filter(move |service| marks::passes(model, fleet, cluster, service));
     shown.map(|service| FleetRowId::Service(service.id.clone()))

@@ -174,7 +174,11 @@ fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_
             [one] => clean(&short(one)),
             many => format!("{} images", many.len()),
         };
-        let drift = if row.drifted > 0 { format!("  {} drifted", row.drifted) } else { String::new() };
+        let drift = match (row.returned, row.drifted) {
+            (0, 0) => String::new(),
+            (0, drifted) => format!("  {drifted} drifted"),
+            (returned, _) => format!("  {returned} {}", Badge::Returned.label()),
+        };
         pen.put(StyleRole::Dim, &left_middle(&text, columns.image.saturating_sub(width(&drift))));
         pen.put(StyleRole::Waiting, &drift);
     }
@@ -202,7 +206,7 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
             lines.push(below(parts));
         }
         (_, changed, wrong) => {
-            lines.extend(changed.as_ref().map(|changed| below(happened(row, changed, model))));
+            lines.extend(changed.as_ref().map(|changed| below(happened(row, changed, model, room_below))));
             lines.extend(wrong.as_ref().map(|wrong| below(problem_parts(row, wrong, model, (room_below, true)))));
         }
     }
@@ -315,12 +319,22 @@ fn ago_words(model: &Model, at: Option<Time>) -> String {
     at.map(|at| format!(", {}", ago_in_words(model, at))).unwrap_or_default()
 }
 
-fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model) -> Vec<(StyleRole, String)> {
+fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model, room: usize) -> Vec<(StyleRole, String)> {
     match changed {
         RecentServiceChange::Image { from, at } => {
             let (before, after) = apart(from, &row.image);
             let arrow = symbols::arrow(ascii(model));
             vec![(StyleRole::Text, format!("{before} {arrow} {after}")), (StyleRole::Dim, ago_words(model, *at))]
+        }
+        RecentServiceChange::Revision { words, at } => {
+            let when = ago_words(model, *at);
+            vec![
+                (StyleRole::Text, changed_words(words, model, room.saturating_sub(width(&when)))),
+                (StyleRole::Dim, when),
+            ]
+        }
+        RecentServiceChange::Returned(returned) => {
+            vec![(StyleRole::Waiting, end(&returned.describe(|at| ago_in_words(model, at)), room))]
         }
         RecentServiceChange::Unfinished(text) => vec![(StyleRole::Waiting, text.clone())],
         RecentServiceChange::EngineRolledBack { message, at } => {
@@ -346,9 +360,18 @@ fn was(changed: &RecentServiceChange, model: &Model) -> String {
         RecentServiceChange::EngineRolledBack { at, .. } => {
             format!("the engine rolled back automatically{}", ago_words(model, *at))
         }
+        RecentServiceChange::Revision { words, at } => {
+            format!("{}{}", changed_words(words, model, 28), ago_words(model, *at))
+        }
+        RecentServiceChange::Returned(_) => "back after a rollback".to_owned(),
         RecentServiceChange::Unfinished(text) => text.clone(),
         RecentServiceChange::Gone { .. } => "removed".to_owned(),
     }
+}
+
+/// Writes the difference between two revisions into `room` cells.
+fn changed_words(words: &str, model: &Model, room: usize) -> String {
+    end(&format!("changed {}", words.replace('→', symbols::arrow(ascii(model)))), room)
 }
 
 /// Returns two images in the shortest form in which they differ.
@@ -451,7 +474,7 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
         }
         _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
         _ if !fleet.filter.is_empty() => return matches(row, model, fleet).into_iter().chain(problem).collect(),
-        ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.world.troubled() > 0 => {
+        ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.needing_attention() > 0 => {
             return others(&one.world).into_iter().chain(problem).collect();
         }
         ConnectionState::Live | ConnectionState::Connecting => {

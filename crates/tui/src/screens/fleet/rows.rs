@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use pinnace_core::history::drift;
+use pinnace_core::history::returned::Returned;
 use pinnace_core::id::ServiceId;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::registry::Facts;
@@ -139,13 +140,11 @@ impl FleetRow {
         1 + self.service().map_or(0, |row| row.lines)
     }
 
-    /// Returns whether the row needs an operator: a service in trouble, or an unfinished change.
+    /// Returns whether the row needs an operator: a service in trouble or with what was rolled back, or an unfinished change.
     pub fn is_trouble(&self) -> bool {
         match self {
             Self::Group(row) => row.unfinished.is_some(),
-            Self::Service(row) => {
-                row.state.is_trouble() || matches!(row.changed, Some(RecentServiceChange::Unfinished(_)))
-            }
+            Self::Service(row) => row.state.is_trouble() || row.waits_for_operator(),
             Self::Cluster(_) | Self::HiddenServices { .. } | Self::HiddenGroups { .. } => false,
         }
     }
@@ -155,7 +154,7 @@ impl FleetRow {
     pub(crate) fn hides_trouble(&self) -> bool {
         match self {
             Self::Cluster(row) => row.needs_attention && (!row.open || row.services == 0),
-            Self::Group(row) => !row.open && row.troubled > 0,
+            Self::Group(row) => !row.open && row.troubled + row.returned > 0,
             _ => false,
         }
     }
@@ -194,6 +193,8 @@ pub struct GroupRow {
     pub images: Vec<String>,
     /// The number of services that do not run the image of their pin.
     pub drifted: usize,
+    /// The number of services that have again what was rolled back.
+    pub returned: usize,
     /// The description of the group's unfinished change, if it has one.
     pub unfinished: Option<String>,
     /// True if the cluster does not answer, so that all this is as it was last known.
@@ -251,6 +252,11 @@ pub struct ServiceRow {
 }
 
 impl ServiceRow {
+    /// Returns whether it needs an operator whatever its state: its change is unfinished, or it has what was rolled back.
+    fn waits_for_operator(&self) -> bool {
+        matches!(self.changed, Some(RecentServiceChange::Unfinished(_) | RecentServiceChange::Returned(_)))
+    }
+
     /// Returns the number of detail lines that the row has if there is room for all.
     pub(crate) fn all_lines(&self) -> usize {
         usize::from(self.changed.is_some()) + usize::from(self.wrong.is_some())
@@ -266,6 +272,14 @@ pub enum RecentServiceChange {
         /// The time of the change, if known.
         at: Option<Time>,
     },
+    /// A change of more than the image, since the last revision that worked.
+    Revision {
+        /// The difference, such as `environment DB_URL`.
+        words: String,
+        at: Option<Time>,
+    },
+    /// A deploy of what was rolled back.
+    Returned(Box<Returned>),
     /// An automatic rollback by the engine.
     EngineRolledBack {
         /// The engine's message.
@@ -498,8 +512,7 @@ impl FleetOrder {
             FleetRow::Service(row) => {
                 let value = self.value(&row.label, row.desired, &row.image, row.since);
                 // An unfinished change of a healthy service is as urgent as one of a group.
-                let is_unfinished = matches!(row.changed, Some(RecentServiceChange::Unfinished(_)));
-                let state = if is_unfinished { row.state.min(HealthState::Updating) } else { row.state };
+                let state = if row.waits_for_operator() { row.state.min(HealthState::Updating) } else { row.state };
                 (value, row.is_old, row.loss, state, row.label.to_lowercase())
             }
             FleetRow::Group(row) => {

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history;
+use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
 use pinnace_core::history::{RunVerdict, evidence, failed_here};
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::{PinDoc, PinScope, covers};
 use pinnace_core::plan::Step;
-use pinnace_core::registry::tags::{self, CandidateInput, ProposalInput, ProposedImage};
+use pinnace_core::registry::tags::{self, CandidateInput, ProposalInput, ProposedImage, TagCandidate};
 use pinnace_core::registry::{FactQuery, POSTGRES, VersionManifest};
 use pinnace_core::swarm::{GroupKey, Service, is_postgres};
 
@@ -64,6 +65,18 @@ impl<'a> CoveredServices<'a> {
             }
         }
         (ran.into_iter().collect(), failed.into_iter().collect())
+    }
+
+    /// Returns the images of a list that were rolled back in the services, by their index.
+    fn rolled_back(&self, cluster: &ClusterState, all: &[TagCandidate]) -> BTreeMap<usize, RollbackDecision> {
+        let mut found = BTreeMap::new();
+        let images = self.services.iter().flat_map(|service| rolled_back_images(&cluster.world, self.group, service));
+        for (image, decision) in images {
+            if let Some(at) = all.iter().position(|one| one.is(&image)) {
+                found.entry(at).or_insert(decision);
+            }
+        }
+        found
     }
 
     /// Returns the queries for what is known of the images that ran in the services.
@@ -128,5 +141,6 @@ impl<'a> CoveredServices<'a> {
             proposals: &proposals,
             facts: &cluster.facts,
         });
+        list.rolled_back = self.rolled_back(cluster, &list.all);
     }
 }

@@ -9,6 +9,7 @@ use pinnace_core::time::age;
 
 use crate::action::{Action, KeyContext};
 use crate::model::Model;
+use crate::model::ago_in_words;
 use crate::model::clusters::ClusterState;
 use crate::widgets::tag_list::{Completion, CompletionState};
 
@@ -133,6 +134,7 @@ pub fn about(model: &Model, cluster: &ClusterState, list: &CompletionState, pick
         let image = list.keyword.as_ref().map(|one| clean(&one.image)).unwrap_or_default();
         return format!("follows the version manifest ({}); now {image}", source(model, cluster));
     };
+    parts.extend(list.rollback(pick).map(|decision| decision.describe(|at| ago_in_words(model, at))));
     if let Some(proposed) = &image.proposed {
         let what = if proposed.newer { "newer version" } else { "manifest version" };
         let whence = if image.is_upstream() { ", published upstream" } else { "" };

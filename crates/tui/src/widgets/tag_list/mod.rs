@@ -7,8 +7,9 @@ pub(crate) mod covered_services;
 pub(crate) mod descriptions;
 pub(crate) mod view;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use pinnace_core::history::returned::RollbackDecision;
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::tags::{self, ProposedImage, TagCandidate};
 use pinnace_core::registry::{Fact, FactQuery};
@@ -36,6 +37,8 @@ pub struct CompletionState {
     pub whole: bool,
     /// All images that can be chosen, without the filter.
     pub all: Vec<TagCandidate>,
+    /// The images that were rolled back in the services, by their index in `all`.
+    pub rolled_back: BTreeMap<usize, RollbackDecision>,
     /// The proposal that the word `manifest` stands for here; `None` if there is none.
     pub keyword: Option<ProposedImage>,
     /// The entries that match the filter, the best first.
@@ -59,6 +62,7 @@ impl CompletionState {
             typed: String::new(),
             whole: true,
             all: Vec::new(),
+            rolled_back: BTreeMap::new(),
             keyword: None,
             found: Vec::new(),
             chosen: None,
@@ -73,6 +77,11 @@ impl CompletionState {
             Completion::Keyword => None,
             Completion::Image(at) => self.all.get(at),
         }
+    }
+
+    /// Returns who rolled the image of an entry back; `None` if nobody did.
+    fn rollback(&self, pick: Completion) -> Option<&RollbackDecision> {
+        if let Completion::Image(at) = pick { self.rolled_back.get(&at) } else { None }
     }
 
     /// Returns the text that an entry inserts.

@@ -106,7 +106,11 @@ impl CompletionLines {
 
 fn marks(list: &CompletionState, pick: Completion) -> String {
     match list.image(pick) {
-        Some(image) => descriptions::marks(image),
+        Some(image) => match (descriptions::marks(image), list.rollback(pick)) {
+            (marks, None) => marks,
+            (marks, Some(_)) if marks.is_empty() => "rolled back".to_owned(),
+            (marks, Some(_)) => format!("{marks} · rolled back"),
+        },
         None => list.keyword.as_ref().map(|one| clean(&one.label)).unwrap_or_default(),
     }
 }
@@ -147,6 +151,7 @@ fn row(
     let role = match image.here {
         Some(ImageRunState::Failed | ImageRunState::Failing) => StyleRole::Failing,
         Some(ImageRunState::Moved) => StyleRole::Warning,
+        _ if list.rollback(pick).is_some() => StyleRole::Warning,
         _ => StyleRole::Accent,
     };
     pen.until(room.saturating_sub(marks_room)).put(role, &marks);

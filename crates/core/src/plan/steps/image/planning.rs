@@ -381,7 +381,10 @@ impl Planner<'_> {
                 drifted.push((service, drift));
             }
         }
-        if drifted.is_empty() && self.wants.is_empty() {
+        if how == DriftResolution::Accept {
+            self.accept_returned(scope);
+        }
+        if drifted.is_empty() && self.accepts.is_empty() && self.wants.is_empty() {
             let message = "nothing to do: every pinned service has the image of its pin";
             let finding = Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message);
             self.findings.push(finding.hint("edit the pins to change an image"));
@@ -393,8 +396,23 @@ impl Planner<'_> {
                 self.back_to_pin(service, drift);
             }
         }
-        if how == DriftResolution::Accept {
+        if how == DriftResolution::Accept && !drifted.is_empty() {
             self.accept(&drifted);
+        }
+    }
+
+    /// Accepts what the services of a scope have again although it was rolled back.
+    fn accept_returned(&mut self, scope: &Scope) {
+        let world = self.world;
+        let found = crate::history::returned::in_group(world, self.group);
+        self.wants.extend(found.wants);
+        for service in world.members(self.group).filter(|service| scope.holds(service)) {
+            let Some(returned) = found.services.get(&service.id) else { continue };
+            let told = returned.describe(|at| format!("on {} {} UTC", at.date(0), &at.clock(0)[..5]));
+            let finding =
+                Finding::new(Severity::Info, Code::Drifted, member_of(service), format!("accepts that {told}"));
+            self.findings.push(finding.on([service.name.clone()]));
+            self.accepts.push(returned.acceptance(service));
         }
     }
 

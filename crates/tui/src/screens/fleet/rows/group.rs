@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use pinnace_core::history::returned;
 use pinnace_core::id::ServiceId;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
@@ -55,6 +56,8 @@ pub(super) struct GroupMembers<'a> {
 pub(super) struct GroupMember<'a> {
     pub service: &'a Service,
     health: Option<&'a Health>,
+    /// True if it has again what was rolled back.
+    has_returned: bool,
 }
 
 /// The urgency of a group or service, in display order.
@@ -100,6 +103,7 @@ pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
 impl GroupMember<'_> {
     pub(super) fn urgency(&self) -> Urgency {
         match self.health.map(|health| health.state) {
+            _ if self.has_returned => Urgency::Trouble,
             Some(state) if state.is_trouble() => Urgency::Trouble,
             Some(HealthState::Ok | HealthState::Finished | HealthState::Stopped) => Urgency::Healthy,
             _ => Urgency::Updating,
@@ -117,7 +121,12 @@ impl<'a> GroupMembers<'a> {
         let has_drifted = |service: &Service| view.due(key, pins.as_ref(), service).is_some();
         let passes =
             |service: &&Service| view.filter.passes((view.world, view.facts), key, service, || has_drifted(service));
-        let member = |service: &'a Service| GroupMember { service, health: view.world.health(&service.id) };
+        let returned = returned::in_group(view.world, key).services;
+        let member = |service: &'a Service| GroupMember {
+            service,
+            health: view.world.health(&service.id),
+            has_returned: returned.contains_key(&service.id),
+        };
         let services = view.world.members(key).filter(passes).map(member).collect();
         Self { services, missing, pins }
     }
@@ -172,6 +181,7 @@ impl<'a> GroupMembers<'a> {
             troubled: self.healths().filter(|health| health.state.is_trouble()).count() + self.missing.len(),
             images: images.into_iter().map(str::to_owned).collect(),
             drifted: self.services.iter().filter(has_drifted).count(),
+            returned: self.services.iter().filter(|member| member.has_returned).count(),
             unfinished: view.world.history(key).unfinished().map(changes::describe),
             is_old: is_old(view.world),
             cluster: view.flat.map(clean),
@@ -203,7 +213,9 @@ impl<'a> GroupMembers<'a> {
             Arc::new(row)
         }));
         // The worst first. The sort is stable: equal rows keep the order of the members.
-        own.sort_by_key(|row| (row.loss, row.state != HealthState::Updating && !is_news(row, view.now)));
+        own.sort_by_key(|row| {
+            (row.loss, row.state != HealthState::Updating && !row.waits_for_operator() && !is_news(row, view.now))
+        });
         if view.order != FleetOrder::Trouble {
             own.sort_by_cached_key(|row| view.order.value(&row.label, row.desired, &row.image, row.since));
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use pinnace_core::history::{changed_since_good, returned};
 use pinnace_core::journal::{ChangeEntry, StepState};
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Step, StepAction, Values};
@@ -143,6 +144,9 @@ fn changed(
     if let Some(entry) = history.unfinished().filter(|_| group.kind == GroupKind::Service) {
         return Some(RecentServiceChange::Unfinished(changes::describe(entry)));
     }
+    if let Some(returned) = returned::of(view.world, group, service) {
+        return Some(RecentServiceChange::Returned(Box::new(returned)));
+    }
     if health.engine_rolled_back {
         let update = service.update.as_ref();
         let at = update.and_then(|update| update.completed.or(update.started));
@@ -153,7 +157,13 @@ fn changed(
     let loud = health.state.is_trouble() || health.state == HealthState::Updating;
     // What a node lost has its cause there, not in the last change of the image.
     let by_node = health.state == HealthState::NodeDown || (!health.left.is_empty() && health.error.is_none());
-    let changed = health.changed.as_ref().filter(|_| loud && !by_node)?;
+    if !loud || by_node {
+        return None;
+    }
+    if let Some(changed) = changed_since_good(view.world, group, service).filter(|changed| changed.has_parts) {
+        return Some(RecentServiceChange::Revision { words: clean(&changed.words), at: changed.at });
+    }
+    let changed = health.changed.as_ref()?;
     Some(RecentServiceChange::Image { from: clean(&changed.from), at: changed.at })
 }
 

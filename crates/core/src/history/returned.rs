@@ -1,0 +1,322 @@
+//! A rollback is a decision. What it took out of a service has returned if another client deploys it again, and needs attention
+//! until a change of pinnace accepts it or brings it on purpose.
+//!
+//! A slot tells whether its change is a rollback, so only the records of rollbacks are read. Those of later changes are needed
+//! only once something has returned.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::change::OperatorCommand;
+use crate::id::{ChangeId, ServiceId};
+use crate::image::{ImageRef, apart, same};
+use crate::image_tag::constancy;
+use crate::journal::{ChangeEntry, ChangeState, GroupHistory, StepState, operator_name};
+use crate::name_list::join_names;
+use crate::pins::{self, means};
+use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction};
+use crate::registry::FactQuery;
+use crate::sanitize::clean;
+use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::time::Time;
+use crate::world::World;
+
+/// The most parts that a sentence names.
+const NAMED: usize = 3;
+
+/// Who rolled something back, when and why.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RollbackDecision {
+    /// The rollback, or the change that was ordered back.
+    pub change: ChangeId,
+    /// The operator, as the journal describes one.
+    pub by: String,
+    pub at: Option<Time>,
+    /// The operator's reason; may be empty.
+    pub why: String,
+}
+
+impl RollbackDecision {
+    /// Describes it in a clause, `ann rolled it back 5m ago: checkout fails`, with the time in the words of `when`.
+    pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
+        let by = Some(operator_name(&self.by)).filter(|by| !by.is_empty()).unwrap_or_else(|| "somebody".to_owned());
+        let when = self.at.map(|at| format!(" {}", when(at))).unwrap_or_default();
+        let why = if self.why.is_empty() { String::new() } else { format!(": {}", clean(&self.why)) };
+        format!("{by} rolled it back{when}{why}")
+    }
+}
+
+/// What a service has again although it was rolled back: an image, other parts of a revision, or both.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Returned {
+    pub decision: RollbackDecision,
+    /// The image, if it is back.
+    pub image: Option<String>,
+    /// The names of the other parts that are back, such as `environment.DB_URL`.
+    pub parts: Vec<String>,
+    /// The revision that has those parts.
+    revision: Option<SpecCopy>,
+    /// All of that in a few words.
+    what: String,
+}
+
+impl Returned {
+    /// Describes it in a sentence, with the time of the rollback in the words of `when`.
+    pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
+        format!("{} is back after {}", self.what, self.decision.describe(when))
+    }
+
+    /// Returns what a plan stores to accept it.
+    pub(crate) fn acceptance(&self, service: &Service) -> Acceptance {
+        Acceptance {
+            service: service.id.clone(),
+            name: service.name.clone(),
+            rollback: self.decision.change.clone(),
+            image: self.image.clone(),
+            revision: self.revision.clone(),
+        }
+    }
+}
+
+/// What has returned to the services of a group, as far as the records were read.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupReturns {
+    pub services: BTreeMap<ServiceId, Returned>,
+    /// The records that are needed to know all.
+    pub wants: BTreeSet<FactQuery>,
+}
+
+/// What a rollback restored in a service, and the owner's next deploy would undo.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Restored {
+    pub image: Option<String>,
+    /// The other parts in words, those of each rollback in one text.
+    pub parts: Vec<String>,
+}
+
+/// A step that took something out of a service: that of a rollback, or one that an operator ordered back.
+#[derive(Clone, Copy)]
+struct RollbackStep<'a> {
+    history: &'a GroupHistory,
+    entry: &'a ChangeEntry,
+    step: &'a ImageStep,
+}
+
+/// Returns whether the slot of a change says that it may have rolled something back.
+fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
+    let labels = &entry.slot.labels;
+    match labels.state {
+        _ if entry.slot.is_foreign() => false,
+        ChangeState::RolledBackByUser => labels.units.contains(&StepState::RolledBack),
+        ChangeState::Done | ChangeState::Partial => labels.sum.contains(StepAction::Rollback.label()),
+        _ => false,
+    }
+}
+
+/// Iterates over the steps that took something out, newest first, as far as their records were read.
+fn rollback_steps(history: &GroupHistory) -> impl Iterator<Item = RollbackStep<'_>> {
+    let read = history.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
+    read.filter(|(entry, _)| is_told_as_rollback(entry)).flat_map(move |(entry, plan)| {
+        let is_rollback = plan.kind == PlanKind::Rollback;
+        let took_out = move |placed: &PlacedImageStep<'_>| match entry.step_state(placed.at) {
+            // To call a rollback off says nothing against what it would have restored.
+            StepState::RolledBack => is_ordered_back(entry) && !is_rollback,
+            StepState::Done if is_rollback && !is_ordered_back(entry) => {
+                placed.step.action == StepAction::Rollback && !placed.image.undoes_rollback
+            }
+            _ => false,
+        };
+        plan.image_updates().filter(took_out).map(move |placed| RollbackStep { history, entry, step: placed.image })
+    })
+}
+
+fn is_ordered_back(entry: &ChangeEntry) -> bool {
+    entry.slot.labels.state == ChangeState::RolledBackByUser
+}
+
+/// Returns whether two references name one build. If one has no digest, a tag that may move proves nothing.
+fn is_same_build(one: &str, other: &str) -> bool {
+    let by_tag = || {
+        let (one, other) = (ImageRef::parse(one).ok()?, ImageRef::parse(other).ok()?);
+        let is_fixed = !constancy(one.tag.as_deref()?).floats();
+        Some(one.same_repository(&other) && one.tag == other.tag && is_fixed)
+    };
+    same(one, other) || (!(one.contains('@') && other.contains('@')) && by_tag() == Some(true))
+}
+
+fn is_same_revision(one: &SpecCopy, other: &SpecCopy) -> bool {
+    one.template == other.template && one.outer.iter().zip(&other.outer).all(|(one, other)| one == other)
+}
+
+/// Returns queries for the records of these changes that were not read yet.
+fn unread<'a>(history: &GroupHistory, entries: impl Iterator<Item = &'a ChangeEntry>) -> BTreeSet<FactQuery> {
+    let unread = entries.filter(|entry| entry.record.is_none() && !history.is_gone(entry));
+    unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+}
+
+impl<'a> RollbackStep<'a> {
+    /// Returns the image that was taken out and the one that took its place; `None` if the image stayed.
+    fn images(self) -> Option<(&'a str, &'a str)> {
+        let (from, to) = (self.step.from.image.as_str(), self.step.to.image.as_str());
+        (!is_same_build(from, to)).then(|| if is_ordered_back(self.entry) { (to, from) } else { (from, to) })
+    }
+
+    fn decision(self) -> RollbackDecision {
+        let (slot, labels) = (&self.entry.slot, &self.entry.slot.labels);
+        let (by, at, why) = if is_ordered_back(self.entry) {
+            // The reason in the slot is that of the change, and an order has none.
+            let order = labels.orders().into_iter().rfind(|one| one.order == OperatorCommand::RollBack.label());
+            order.map_or((String::new(), slot.written, String::new()), |one| (one.by, Some(one.at), String::new()))
+        } else {
+            (labels.by.clone(), labels.at.or(slot.created), labels.why.clone())
+        };
+        RollbackDecision { change: slot.change.clone(), by, at, why }
+    }
+
+    fn later(self) -> impl Iterator<Item = &'a ChangeEntry> {
+        self.history.newest_first().take_while(move |entry| entry.slot.seq > self.entry.slot.seq)
+    }
+
+    /// Returns whether a later change has a step that `brings` it to the service, or is done and `accepts` it.
+    fn is_revoked(self, brings: impl Fn(&ImageStep) -> bool, accepts: impl Fn(&Plan) -> bool) -> bool {
+        self.later().any(|entry| {
+            let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
+            let is_taken = |placed: &PlacedImageStep<'_>| {
+                let state = entry.step_state(placed.at);
+                !matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded)
+            };
+            plan.image_update(&self.step.service).filter(is_taken).is_some_and(|placed| brings(placed.image))
+                || (entry.slot.labels.state == ChangeState::Done && accepts(plan))
+        })
+    }
+
+    /// Returns whether an operator wanted the image in the service again. To pin it says so too.
+    fn is_image_wanted(self, service: &Service, image: &str) -> bool {
+        let is_it = |other: &str| is_same_build(other, image);
+        let accepts = |plan: &Plan| {
+            let is_pinned = |text: &Option<String>| {
+                let doc = text.as_deref().map(pins::read).unwrap_or_default();
+                doc.effective(&plan.group, service).is_some_and(|(_, pin)| means(pin, image))
+            };
+            plan.accepts.iter().any(|one| one.service == service.id && one.image.as_deref().is_some_and(is_it))
+                || (plan.kind == PlanKind::Pin && is_pinned(&plan.pins_after) && !is_pinned(&plan.pins_before))
+        };
+        self.is_revoked(|step| is_it(&step.to.image) && !is_it(&step.from.image), accepts)
+    }
+
+    fn is_revision_wanted(self, revision: &SpecCopy) -> bool {
+        let is_it = |other: &SpecCopy| is_same_revision(other, revision);
+        let accepts = |one: &Acceptance| one.service == self.step.service && one.revision.as_ref().is_some_and(is_it);
+        let brings = |step: &ImageStep| step.restore().is_some_and(|restore| is_it(&restore.to.copy));
+        self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
+    }
+
+    /// Returns what the service has again of what was taken out, unless a later change that was read wanted it.
+    fn returned(self, world: &World, service: &Service) -> Option<Returned> {
+        let image = self.images().filter(|(out, restored)| {
+            is_same_build(service.image(), out)
+                && !same(service.image(), restored)
+                && !self.is_image_wanted(service, out)
+        });
+        let is_back = |restore: &&Restore| {
+            world.has_parts(service, &restore.from.copy)
+                && !world.has_parts(service, &restore.to.copy)
+                && !self.is_revision_wanted(&restore.from.copy)
+        };
+        let revision = self.step.restore().filter(is_back).map(|restore| restore.from.copy.clone());
+        if image.is_none() && revision.is_none() {
+            return None;
+        }
+        let parts = self.step.parts.iter().filter(|_| revision.is_some()).flat_map(|parts| parts.others(true));
+        let parts: Vec<_> = parts.collect();
+        let words: Vec<&str> =
+            parts.iter().map(|part| if part.key.name.is_empty() { &*part.word } else { &*part.key.name }).collect();
+        let edit = revision.as_ref().map(|_| format!("the change of {}", join_names(&words, NAMED)));
+        let what: Vec<String> = image.map(|(out, restored)| apart(out, restored).0).into_iter().chain(edit).collect();
+        Some(Returned {
+            decision: self.decision(),
+            image: image.map(|_| service.image().to_owned()),
+            parts: parts.iter().map(|part| part.name()).collect(),
+            revision,
+            what: clean(&what.join(" with ")),
+        })
+    }
+
+    /// Returns what it restored, as far as the service still has that, or lost it to what has returned.
+    fn restored(self, world: &World, service: &Service) -> Option<Restored> {
+        let returned = self.returned(world, service);
+        let image = self.images().map(|(_, restored)| restored).filter(|restored| {
+            is_same_build(service.image(), restored) || returned.as_ref().is_some_and(|back| back.image.is_some())
+        });
+        let stands = |restore: &Restore| {
+            world.has_parts(service, &restore.to.copy) || returned.as_ref().is_some_and(|back| back.revision.is_some())
+        };
+        let parts = self.step.restored_parts().filter(|_| self.step.restore().is_none_or(stands));
+        (image.is_some() || parts.is_some())
+            .then(|| Restored { image: image.map(str::to_owned), parts: parts.into_iter().collect() })
+    }
+}
+
+/// Finds what has returned to the services of a group. The work follows its rollbacks, not its size.
+pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
+    let history = world.history(group);
+    if history.newest().is_none() || world.member_ids(group).is_empty() {
+        return GroupReturns::default();
+    }
+    let wants = unread(history, history.newest_first().filter(|entry| is_told_as_rollback(entry)));
+    let mut found = GroupReturns { services: BTreeMap::new(), wants };
+    for step in rollback_steps(history) {
+        let Some(service) = world.services.get(&step.step.service) else { continue };
+        let Some(returned) = step.returned(world, service) else { continue };
+        // Any later change may have accepted it.
+        let wants = unread(history, step.later());
+        if wants.is_empty() {
+            found.services.entry(service.id.clone()).or_insert(returned);
+        }
+        found.wants.extend(wants);
+    }
+    found
+}
+
+fn of_service<'a>(history: &'a GroupHistory, service: &'a Service) -> impl Iterator<Item = RollbackStep<'a>> {
+    rollback_steps(history).filter(|one| one.step.service == service.id)
+}
+
+/// Returns what has returned to one service, like [`in_group`].
+pub fn of(world: &World, group: &GroupKey, service: &Service) -> Option<Returned> {
+    let history = world.history(group);
+    let is_known = |step: &RollbackStep<'_>| unread(history, step.later()).is_empty();
+    of_service(history, service).find_map(|step| step.returned(world, service).filter(|_| is_known(&step)))
+}
+
+/// Lists the images that were rolled back in a service and not wanted again since, newest first.
+pub fn rolled_back_images(world: &World, group: &GroupKey, service: &Service) -> Vec<(ImageRef, RollbackDecision)> {
+    let of = |step: RollbackStep<'_>| {
+        let (image, _) = step.images().filter(|(image, _)| !step.is_image_wanted(service, image))?;
+        Some((ImageRef::parse(image).ok()?, step.decision()))
+    };
+    of_service(world.history(group), service).filter_map(of).collect()
+}
+
+fn each_restored<'a>(world: &'a World, group: &GroupKey) -> impl Iterator<Item = (&'a ServiceId, Restored)> {
+    rollback_steps(world.history(group)).filter_map(|step| {
+        let service = world.services.get(&step.step.service)?;
+        Some((&service.id, step.restored(world, service)?))
+    })
+}
+
+/// Returns whether a group has a rollback that a permanent fix would keep.
+pub fn has_restored(world: &World, group: &GroupKey) -> bool {
+    each_restored(world, group).next().is_some()
+}
+
+/// Returns what rollbacks restored in the services of a group, by their ids. Of several images, the newest counts.
+pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, Restored> {
+    let mut all: BTreeMap<ServiceId, Restored> = BTreeMap::new();
+    for (service, Restored { image, mut parts }) in each_restored(world, group) {
+        let known = all.entry(service.clone()).or_default();
+        known.image = known.image.take().or(image);
+        parts.retain(|words| !known.parts.contains(words));
+        known.parts.extend(parts);
+    }
+    all
+}

@@ -1,0 +1,51 @@
+//! The services of a cluster that have again what was rolled back. Header and footer need them for each frame, and of every
+//! cluster, so they are worked out when an observation arrives, for the groups that it affects.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::history::returned::{self, GroupReturns};
+use pinnace_core::id::ServiceId;
+use pinnace_core::plan::Scope;
+use pinnace_core::registry::FactQuery;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+
+/// The groups in which something has returned, or whose records are still needed to tell.
+#[derive(Clone, Debug, Default)]
+pub struct ReturnedServices(BTreeMap<GroupKey, GroupReturns>);
+
+impl ReturnedServices {
+    /// Looks at the affected groups again. After news of the journal also at those that it has: a record that turns out not to
+    /// exist affects no group.
+    pub(crate) fn update(&mut self, world: &World, affected: &BTreeSet<GroupKey>, is_only_services: bool) {
+        let known = self.0.keys().filter(|group| !is_only_services && !affected.contains(group));
+        let known: Vec<GroupKey> = known.cloned().collect();
+        for group in affected.iter().chain(&known) {
+            let found = returned::in_group(world, group);
+            if found == GroupReturns::default() {
+                self.0.remove(group);
+            } else {
+                self.0.insert(group.clone(), found);
+            }
+        }
+    }
+
+    pub(crate) fn ids(&self) -> impl Iterator<Item = &ServiceId> {
+        self.0.values().flat_map(|found| found.services.keys())
+    }
+
+    pub(crate) fn contains(&self, service: &str) -> bool {
+        self.0.values().any(|found| found.services.contains_key(service))
+    }
+
+    /// Returns whether something has returned to a service in this part of a group.
+    pub(crate) fn any_in(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
+        let ids = self.0.get(group).into_iter().flat_map(|found| found.services.keys());
+        ids.filter_map(|id| world.services.get(id)).any(|service| scope.holds(service))
+    }
+
+    /// Returns the queries for the records that are still needed.
+    pub(crate) fn queries(&self) -> impl Iterator<Item = FactQuery> {
+        self.0.values().flat_map(|found| found.wants.iter().cloned())
+    }
+}

@@ -1,0 +1,38 @@
+//! What services have again although it was rolled back, for the verbs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
+use pinnace_core::history::returned::{self, Returned};
+use pinnace_core::id::ServiceId;
+use pinnace_core::registry::Facts;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
+
+/// The records of the rollbacks are read first, then those of the changes that may have accepted what is back.
+const ROUNDS: usize = 2;
+
+/// Reads the records of the rollbacks of one group or of all, and returns what is back, by the ids of the services.
+///
+/// # Errors
+/// If the cluster stops answering.
+pub async fn read(
+    session: &Session,
+    world: &mut World,
+    only: Option<&GroupKey>,
+) -> Result<BTreeMap<ServiceId, Returned>, Failure> {
+    let mut rounds = 0..ROUNDS;
+    loop {
+        let (mut services, mut wants) = (BTreeMap::new(), BTreeSet::new());
+        for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|only| only == *group)) {
+            let found = returned::in_group(world, group);
+            services.extend(found.services);
+            wants.extend(found.wants);
+        }
+        if wants.is_empty() || rounds.next().is_none() {
+            return Ok(services);
+        }
+        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    }
+}
