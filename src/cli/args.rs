@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::help;
 use clap::{Arg, Args as ClapArgs, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use pinnace_core::finding::Code;
-use pinnace_core::plan::GUESSES;
+use pinnace_core::plan::{GUESSES, PartChoice, RollbackOptions};
 
 /// Console for Docker Swarm images: pin, plan, apply, watch, roll back
 #[derive(Debug, Parser)]
@@ -101,6 +101,37 @@ pub struct PlanArgs {
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
+}
+
+/// The options of a rollback: what goes back, and how fast.
+#[derive(Clone, Debug, ClapArgs)]
+#[command(next_help_heading = "Rollback")]
+pub struct RollbackArgs {
+    /// Restore only the image, also of a failing service; the plan says what stays
+    #[arg(long, conflicts_with_all = ["with", "without"])]
+    pub image_only: bool,
+    /// Also restore these parts, by their names in the plan: `environment.DB_URL`, `secrets`, `all`; `SERVICE:PART` in one service
+    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank)]
+    pub with: Vec<String>,
+    /// Leave these parts as they are now, even if `--with` names them
+    #[arg(long, value_name = "PART,…", value_delimiter = ',', value_parser = not_blank)]
+    pub without: Vec<String>,
+    /// Replace all bad tasks of a service together, whatever its rollback policy says; never those of a database
+    #[arg(long)]
+    pub all_at_once: bool,
+    /// Also roll back the healthy services of the group that were deployed with the failing ones
+    #[arg(long, conflicts_with = "to")]
+    pub whole_deploy: bool,
+}
+
+impl RollbackArgs {
+    /// Returns the options for the planner.
+    pub fn options(&self) -> RollbackOptions {
+        let choice = |is_taken| move |name: &String| PartChoice { name: name.trim().to_owned(), is_taken };
+        let parts = self.with.iter().map(choice(true)).chain(self.without.iter().map(choice(false))).collect();
+        let Self { image_only, all_at_once, whole_deploy, .. } = *self;
+        RollbackOptions { image_only, all_at_once, whole_deploy, parts }
+    }
 }
 
 impl PinEditArgs {
@@ -297,14 +328,17 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Roll back to the image that ran before
+    /// Roll back to what worked before
     #[command(after_help = help::ROLLBACK)]
     Rollback {
         /// GROUP, GROUP/MEMBER, or the name of a member or a service
         target: String,
-        /// Roll back to the state before this change, or to this rollback candidate: its text, tag or digest
-        #[arg(long, value_name = "CHANGE|IMAGE", value_parser = not_blank)]
+        /// Roll back to the state before this change, to this revision, or to this image alone: its text, tag or digest
+        #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
         to: Option<String>,
+        /// What goes back, and how fast
+        #[command(flatten)]
+        choice: RollbackArgs,
         /// Options for the plan
         #[command(flatten)]
         args: PlanApplyArgs,

@@ -6,7 +6,7 @@ Examples:
   pinnace                          open the console on this manager
   pinnace demo                     try it on a simulated swarm
   pinnace status                   show what runs and what is wrong
-  pinnace rollback web_api         roll a service back to the image that ran before
+  pinnace rollback web_api         roll a service back to what worked before
 
 `pinnace COMMAND --help` explains a command.";
 
@@ -59,9 +59,11 @@ Examples:
   pinnace apply web --unpin api --on-failure stop";
 pub(super) const ROLLBACK: &str = "\
 Examples:
-  pinnace rollback storefront/n1            roll back to the last image that ran well
+  pinnace rollback storefront/n1            undo what changed since it last worked
   pinnace rollback web_api --to 2.3.1 --dry-run
-  pinnace history web_api                   list the rollback candidates of a service";
+  pinnace rollback web_api --without environment.LOG_LEVEL
+  pinnace rollback web --whole-deploy --all-at-once
+  pinnace history web_api                   list the revisions and images of a service";
 pub(super) const REDEPLOY: &str = "\
 Examples:
   pinnace redeploy web_api              restart the tasks with the same digest

@@ -143,7 +143,9 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Apply { group, edit, drift, plan: options, apply: how, json } => {
             Box::pin(apply::apply(stage, &group, (&edit, drift), &options, &how, json)).await
         }
-        Verb::Rollback { target, to, args } => Box::pin(apply::rollback(stage, &target, to.as_deref(), &args)).await,
+        Verb::Rollback { target, to, choice, args } => {
+            Box::pin(apply::rollback(stage, &target, to.as_deref(), choice.options(), &args)).await
+        }
         Verb::Redeploy { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
             Box::pin(apply::redeploy(stage, &target, by, &args)).await

@@ -4,6 +4,7 @@ pub(super) mod standard_output;
 
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
@@ -12,8 +13,8 @@ use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
 use pinnace_core::name_list::plural;
-use pinnace_core::plan::{ForecastLine, Plan, Step, StepAction, Values};
-use pinnace_core::sanitize::{self, clean};
+use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
+use pinnace_core::sanitize::{self, clean, quoted};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 
@@ -119,21 +120,8 @@ impl Out {
 
     /// Prints a table with columns as wide as their widest cell; the last column is not padded.
     pub fn table(&self, rows: &[Vec<String>]) {
-        let rows: Vec<Vec<String>> =
-            rows.iter().map(|row| row.iter().map(|cell| cut(&clean(cell))).collect()).collect();
-        let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-        let length = |cell: &String| cell.chars().count();
-        // The last cell of a short row, such as an error under a service, may reach below the next columns.
-        let is_padded = |row: &&Vec<String>, column: usize| column + 1 < row.len() || row.len() == columns;
-        let wide = |column: usize| {
-            let padded = rows.iter().filter(|row| is_padded(row, column));
-            padded.filter_map(|row| row.get(column)).map(length).max().unwrap_or(0)
-        };
-        let widths: Vec<usize> = (0..columns).map(wide).collect();
-        for row in rows {
-            let gap = |(cell, wide): (&String, &usize)| cell.clone() + &" ".repeat(wide.saturating_sub(length(cell)));
-            let cells = row.iter().zip(&widths).map(gap);
-            self.line(cells.collect::<Vec<_>>().join("  ").trim_end());
+        for line in aligned(rows) {
+            self.line(&line);
         }
     }
 
@@ -192,10 +180,11 @@ impl Out {
         }
     }
 
-    /// Prints a plan for people.
-    pub fn plan(&self, plan: &Plan) {
+    /// Prints a plan for people. Its time counts `settle` for each step whose tasks have to stay up.
+    pub fn plan(&self, plan: &Plan, settle: Duration) {
         let active = plan.active().count();
-        self.line(&format!("plan {} · {} · {}", plan.id, plan.group, counted(active, "unit")));
+        let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
+        self.line(&format!("plan {} · {} · {}{time}", plan.id, plan.group, counted(active, "unit")));
         let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
         self.findings(&first);
         let mut rows = Vec::new();
@@ -212,7 +201,10 @@ impl Out {
                 why,
             ]);
         }
-        self.table(&rows);
+        for (line, step) in aligned(&rows).iter().zip(&plan.steps) {
+            self.line(line);
+            self.table(&step.parts().iter().map(part).collect::<Vec<_>>());
+        }
         for step in &plan.steps {
             self.table(&step.forecast_lines().into_iter().map(forecast).collect::<Vec<_>>());
         }
@@ -221,6 +213,25 @@ impl Out {
         }
         self.findings(&others);
     }
+}
+
+/// Returns the lines of a table.
+fn aligned(rows: &[Vec<String>]) -> Vec<String> {
+    let rows: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(|cell| cut(&clean(cell))).collect()).collect();
+    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
+    let length = |cell: &String| cell.chars().count();
+    // The last cell of a short row, such as an error under a service, may reach below the next columns.
+    let is_padded = |row: &&Vec<String>, column: usize| column + 1 < row.len() || row.len() == columns;
+    let wide = |column: usize| {
+        let padded = rows.iter().filter(|row| is_padded(row, column));
+        padded.filter_map(|row| row.get(column)).map(length).max().unwrap_or(0)
+    };
+    let widths: Vec<usize> = (0..columns).map(wide).collect();
+    let line = |row: &Vec<String>| {
+        let gap = |(cell, wide): (&String, &usize)| cell.clone() + &" ".repeat(wide.saturating_sub(length(cell)));
+        row.iter().zip(&widths).map(gap).collect::<Vec<_>>().join("  ").trim_end().to_owned()
+    };
+    rows.iter().map(line).collect()
 }
 
 /// Formats a count with its noun: `3 units`.
@@ -235,8 +246,18 @@ fn forecast(line: ForecastLine) -> Vec<String> {
     vec![format!("     {fate}"), text]
 }
 
+/// Returns a row for a part of a rollback, below its step, with the option that decides otherwise.
+fn part(part: &PlannedPart) -> Vec<String> {
+    let flag = if part.is_taken { "--without" } else { "--with" };
+    let option = if part.obstacle.is_some() { String::new() } else { format!(" ({flag} {})", quoted(&part.name())) };
+    vec![format!("     {}", part.word), part.detail.clone(), format!("{}{option}", part.fate())]
+}
+
 /// Returns what a step changes, before and after: its image or another value.
 pub fn edit(step: &Step) -> String {
+    if let Some(parts) = step.parts_alone() {
+        return format!("restores {parts}");
+    }
     let Values { from, to } = step.values(short);
     format!("{from} → {to}")
 }

@@ -17,7 +17,9 @@ use pinnace_core::change::{
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
-use pinnace_core::plan::{Goal, Plan, PlanKind, RedeployImage, RollbackChoice, Scope, Step, Target};
+use pinnace_core::plan::{
+    Goal, Plan, PlanKind, PlanOptions, RedeployImage, RollbackChoice, RollbackOptions, Scope, Step, Target,
+};
 use pinnace_core::problem::Problem;
 use pinnace_core::selector;
 use pinnace_core::settings::default_policy;
@@ -65,9 +67,10 @@ pub async fn rollback(
     stage: &CliContext,
     target: &str,
     to: Option<&str>,
+    rollback: RollbackOptions,
     how: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
-    towards(stage, target, how, |world, group, scope| {
+    towards(stage, target, how, rollback, |world, group, scope| {
         let to = to.map(|to| RollbackChoice::read(to, world.history(&group)));
         Goal::Back { group, scope, to }
     })
@@ -81,7 +84,7 @@ pub async fn redeploy(
     by: RedeployImage,
     how: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
-    towards(stage, target, how, |_, group, scope| Goal::Redeploy { group, scope, by }).await
+    towards(stage, target, how, RollbackOptions::default(), |_, group, scope| Goal::Redeploy { group, scope, by }).await
 }
 
 /// Plans the goal for a target, and applies it unless it has only to be shown or saved.
@@ -89,15 +92,17 @@ async fn towards(
     stage: &CliContext,
     target: &str,
     how: &PlanApplyArgs,
+    rollback: RollbackOptions,
     goal: impl FnOnce(&World, GroupKey, Scope) -> Goal,
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, target)?;
     let goal = goal(&world, group, scope);
-    let drawn = PlanWithInput::up(&session, &mut world, goal, &how.plan).await?;
+    let options = PlanOptions { rollback, ..planning::options(&world, goal.group(), &how.plan)? };
+    let drawn = PlanWithInput::with_options(&session, &mut world, goal, options).await?;
     if how.dry_run || how.out.is_some() {
-        return drawn.show(&session, how.out.as_deref(), how.json);
+        return drawn.show(&session, how.out.as_deref(), how.apply.settle, how.json);
     }
     carry_out(&session, &drawn, &how.apply, how.json).await
 }
@@ -111,7 +116,7 @@ pub async fn carry_out(
 ) -> Result<Exit, Failure> {
     let plan = &drawn.draft.plan;
     if !json {
-        session.out.plan(plan);
+        session.out.plan(plan, planning::settle(session, how.settle));
     }
     if plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         if json {
@@ -142,7 +147,7 @@ fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs) -> Execut
         Some(OnFailureArg::Continue) => OnFailure::Continue,
         None => options.mode.on_failure,
     };
-    options.settle = how.settle.map_or(options.settle, Duration::from_secs);
+    options.settle = planning::settle(session, how.settle);
     options.stuck = how.stuck.map_or(options.stuck, Duration::from_secs);
     options
 }

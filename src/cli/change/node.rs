@@ -30,7 +30,7 @@ pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
     }
     let drawn = PlanWithInput::up(&session, &mut world, Goal::nodes(ids, action), &PlanArgs::default()).await?;
     if how.dry_run || how.out.is_some() {
-        return drawn.show(&session, how.out.as_deref(), how.json);
+        return drawn.show(&session, how.out.as_deref(), how.apply.settle, how.json);
     }
     apply::carry_out(&session, &drawn, &how.apply, how.json).await
 }

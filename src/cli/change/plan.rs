@@ -24,5 +24,5 @@ pub async fn run(
     let (goal, mut edited) = planning::goal(&session, &mut world, group, (edit, settle)).await?;
     let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
     edited.remarked(&mut drawn.draft.plan);
-    drawn.show(&session, out, json)
+    drawn.show(&session, out, None, json)
 }

@@ -1,6 +1,7 @@
 //! The plan of a verb: created from a goal and options or read from a file, then shown or saved.
 
 use std::path::Path;
+use std::time::Duration;
 
 use super::pin_edit;
 use super::pin_edit::EditedPinDoc;
@@ -38,6 +39,19 @@ impl PlanWithInput {
     /// If an option names an unknown service, or the cluster stops answering.
     pub async fn up(session: &Session, world: &mut World, goal: Goal, ways: &PlanArgs) -> Result<Self, Failure> {
         let options = options(world, goal.group(), ways)?;
+        Self::with_options(session, world, goal, options).await
+    }
+
+    /// Creates the plan like [`Self::up`], from options that are resolved already.
+    ///
+    /// # Errors
+    /// If the cluster stops answering.
+    pub async fn with_options(
+        session: &Session,
+        world: &mut World,
+        goal: Goal,
+        options: PlanOptions,
+    ) -> Result<Self, Failure> {
         let draft = session.cluster.draft(&goal, &options, world, &mut session.facts()).await?;
         Ok(Self { goal, options, draft, freshness: Freshness::UpToDate })
     }
@@ -68,11 +82,18 @@ impl PlanWithInput {
         Request::Apply { draft: &self.draft, freshness: &self.freshness }
     }
 
-    /// Prints the plan, and saves it to a file if one is given; an error among its findings is exit code 1.
+    /// Prints the plan, and saves it to a file if one is given; an error among its findings is exit code 1. `seconds` is the
+    /// value of `--settle`.
     ///
     /// # Errors
     /// If the file cannot be written, or exists and is something else than a saved plan.
-    pub fn show(self, session: &Session, out: Option<&Path>, json: bool) -> Result<Exit, Failure> {
+    pub fn show(
+        self,
+        session: &Session,
+        out: Option<&Path>,
+        seconds: Option<u64>,
+        json: bool,
+    ) -> Result<Exit, Failure> {
         if let Some(file) = out.filter(|file| !is_replaceable(file)) {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "name another file with `--out`"));
@@ -80,7 +101,7 @@ impl PlanWithInput {
         if json {
             session.out.json(&self.draft.plan);
         } else {
-            session.out.plan(&self.draft.plan);
+            session.out.plan(&self.draft.plan, settle(session, seconds));
         }
         let errors = self.draft.plan.count(Severity::Error) > 0;
         if let Some(file) = out {
@@ -104,6 +125,11 @@ impl PlanWithInput {
     }
 }
 
+/// Returns the time for which tasks have to stay up: the seconds of `--settle`, else the setting.
+pub fn settle(session: &Session, seconds: Option<u64>) -> Duration {
+    seconds.map_or_else(|| session.config.settings.settle(), Duration::from_secs)
+}
+
 /// Returns whether nothing but an earlier plan is lost if a plan is saved to this path. An empty file is what `mktemp` makes.
 fn is_replaceable(file: &Path) -> bool {
     let is_plan = |text: String| text.trim().is_empty() || SavedPlan::is_one(&text);
@@ -118,7 +144,10 @@ pub fn is_file(argument: &str) -> bool {
 }
 
 /// Converts the options of the command line, and resolves the names of services.
-fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOptions, Failure> {
+///
+/// # Errors
+/// If an option names an unknown service.
+pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanOptions, Failure> {
     let sending = match (ways.send_credentials, ways.keep_credentials) {
         (true, _) => CredentialPolicy::Operator,
         (_, true) => CredentialPolicy::Stored,

@@ -20,7 +20,7 @@ pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> 
     let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };
     let planned = PlanWithInput::up(&session, &mut world, goal, &ways).await?;
     if args.dry_run || args.out.is_some() {
-        return planned.show(&session, args.out.as_deref(), args.json);
+        return planned.show(&session, args.out.as_deref(), args.apply.settle, args.json);
     }
     apply::carry_out(&session, &planned, &args.apply, args.json).await
 }

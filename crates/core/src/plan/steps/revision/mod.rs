@@ -4,6 +4,7 @@
 //! the step cannot be taken, or taken back, once that copy is gone.
 
 pub(super) mod planning;
+mod words;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
