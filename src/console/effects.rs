@@ -12,11 +12,13 @@ use tokio::task::JoinHandle;
 use super::change_runner::ChangeRunner;
 use super::cluster_task::{ClusterTask, ConsoleCluster};
 use super::messages::{MsgSender, notice};
+use super::screen_values::ScreenValues;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ExecutionPolicy, OperatorCommand, SentCommand};
 use pinnace_core::finding::Severity;
 use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::image::ImageRef;
+use pinnace_core::plan::ImageStep;
 use pinnace_core::registry::{ImageFilesState, ImageInfo};
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
@@ -50,6 +52,8 @@ pub struct EffectRunner {
     changes: BTreeMap<ChangeId, RunningChange>,
     logs: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
+    pub(super) values: ScreenValues,
+    reading_values: Option<JoinHandle<()>>,
     keeping: mpsc::UnboundedSender<DraftOrder>,
     keeper: JoinHandle<()>,
 }
@@ -76,6 +80,8 @@ impl EffectRunner {
             changes: BTreeMap::new(),
             logs: None,
             files: None,
+            values: ScreenValues::default(),
+            reading_values: None,
             keeping,
             keeper,
         }
@@ -98,6 +104,7 @@ impl EffectRunner {
             Effect::Record { cluster, recording } => self.on(cluster, |task| task.watch.record(recording)),
             Effect::FollowLogs { cluster, log, services, since } => self.follow_logs(cluster, log, services, since),
             Effect::ReadTaskLog { cluster, task } => self.read_task_log(cluster, task),
+            Effect::ReadValues { cluster, step } => self.read_values(cluster, step),
             Effect::StopLogs => self.stop_logs(),
             Effect::ReadFiles { cluster, image, abouts } => self.read_files(cluster, image, abouts),
             Effect::StopFiles => self.stop_files(),
@@ -198,6 +205,19 @@ impl EffectRunner {
             });
             inbox.send(Msg::TaskLog { task, lines });
         });
+    }
+
+    /// Reads the values of the parts of a step, in place of those that are being read.
+    fn read_values(&mut self, cluster: ClusterId, step: Box<ImageStep>) {
+        if let Some(earlier) = self.reading_values.take() {
+            earlier.abort();
+        }
+        let Some(docker) = self.docker(cluster) else { return };
+        let (values, inbox) = (self.values.clone(), self.inbox.clone());
+        self.reading_values = Some(self.handle.spawn(async move {
+            let result = values.read(&docker, &step).await;
+            inbox.send(Msg::ValuesRead { service: step.service, result });
+        }));
     }
 
     /// Ends the reading of logs.

@@ -16,6 +16,7 @@ pub mod player;
 mod replay;
 mod screen_recorder;
 pub mod screen_recording;
+mod screen_values;
 mod start;
 pub mod terminal;
 pub mod terminal_input;

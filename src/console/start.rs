@@ -129,7 +129,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     let recorder = parts.record.as_ref().map(|path| screen_recorder(path, &inbox)).transpose()?;
     let mut screen = ConsoleTerminal::enter(depth)?;
     if let Some(recorder) = recorder {
-        screen.record(recorder);
+        screen.record(recorder, depth)?;
     }
     let told = inbox.clone();
     install_panic_hook(move |panic| {
@@ -153,6 +153,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     let layout = restore_layout(handle, &mut state, &parts, &inbox);
     let mut effects =
         EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.model.active, parts.state, &settings);
+    screen.reveal(effects.values.clone());
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, screen.answers())?;
     let ended = event_loop::run(&mut state, &messages, &mut screen, |effect: Effect| match (effect, &layout) {

@@ -18,13 +18,14 @@ use ratatui::{Frame, Terminal, TerminalOptions, Viewport};
 use rustix::process::{Signal, kill_current_process_group};
 
 use pinnace_core::settings::NotificationKind;
-use pinnace_tui::app::{State, view as ui};
+use pinnace_tui::app::{Dialog, State, view as ui};
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::layout::TerminalSize;
 
 use super::frame_backend::FrameBackend;
 use super::frame_writer::{FrameWriter, OURS};
 use super::screen_recorder::ScreenRecorder;
+use super::screen_values::ScreenValues;
 
 /// The thread that draws; only a panic of this thread ends the console.
 static DRAWS: OnceLock<ThreadId> = OnceLock::new();
@@ -43,6 +44,9 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// The terminal while the console owns it; restored on drop.
 pub struct ConsoleTerminal {
     terminal: Terminal<FrameBackend<FrameWriter>>,
+    /// The screen of the recording. Its frames are drawn on their own, so that it never has what only the operator may see.
+    recorded: Option<Terminal<FrameBackend<io::Sink>>>,
+    values: ScreenValues,
     outlet: FrameWriter,
     /// The title of the window, once it was set.
     title: Option<String>,
@@ -83,10 +87,15 @@ impl ConsoleTerminal {
             queue!(outlet, style::Print(SAVE_TITLE))?;
         }
         outlet.flush()?;
-        // A fixed viewport, which only `draw` resizes: ratatui must not use another size than the state's.
-        let options = TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) };
-        let terminal = Terminal::with_options(FrameBackend::new(outlet.clone(), depth), options)?;
-        Ok(Self { terminal, outlet: outlet.clone(), title: None, is_stale: true })
+        let terminal = fixed(FrameBackend::new(outlet.clone(), depth))?;
+        Ok(Self {
+            terminal,
+            recorded: None,
+            values: ScreenValues::default(),
+            outlet: outlet.clone(),
+            title: None,
+            is_stale: true,
+        })
     }
 
     /// Gives the terminal back to the shell and stops the process group.
@@ -139,25 +148,36 @@ impl ConsoleTerminal {
 
     /// Draws the state in the size of its layout.
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
-        self.draw_frame(state.model.size, |frame| ui::view(frame, state, &state.model.config.theme))
+        let (size, theme) = (state.model.size, &state.model.config.theme);
+        if let Some(recorded) = &mut self.recorded {
+            draw_on(recorded, size, self.is_stale, |frame| ui::view(frame, state, theme))?;
+        }
+        let values = self.values.clone();
+        // They are kept only as long as they are shown.
+        if !matches!(state.modal, Some(Dialog::Values(_))) {
+            values.lock().clear();
+        }
+        self.draw_frame(size, |frame| {
+            ui::view(frame, state, theme);
+            ui::reveal(frame, state, theme, &values.lock());
+        })
     }
 
     pub fn draw_frame(&mut self, size: TerminalSize, view: impl FnOnce(&mut Frame<'_>)) -> io::Result<()> {
-        let area = Rect::new(0, 0, size.width, size.height);
-        if self.is_stale || self.terminal.get_frame().area() != area {
-            // `Terminal::clear` is no alternative: it asks the terminal for its cursor position and fails
-            // without an answer in time, and a slow connection must not keep the console from starting.
-            self.terminal.backend_mut().resize(size);
-            self.terminal.resize(area)?;
-            self.is_stale = false;
-        }
-        self.terminal.draw(view)?;
+        draw_on(&mut self.terminal, size, std::mem::take(&mut self.is_stale), view)
+    }
+
+    /// Records all frames of the console from now on, in this colour depth.
+    pub fn record(&mut self, recorder: ScreenRecorder, depth: ColorDepth) -> io::Result<()> {
+        let mut backend = FrameBackend::new(io::sink(), depth);
+        backend.record(recorder);
+        self.recorded = Some(fixed(backend)?);
         Ok(())
     }
 
-    /// Records all frames from now on.
-    pub fn record(&mut self, recorder: ScreenRecorder) {
-        self.terminal.backend_mut().record(recorder);
+    /// Shows these values of a rollback's parts while their window is open.
+    pub(super) fn reveal(&mut self, values: ScreenValues) {
+        self.values = values;
     }
 
     /// Marks the screen as unknown, so that the next frame is drawn in full.
@@ -211,6 +231,29 @@ impl ConsoleTerminal {
         self.outlet.write_all(around.passed_through(&sequence).as_bytes())?;
         self.outlet.flush()
     }
+}
+
+/// Makes a screen with a fixed viewport, which only `draw_on` resizes: ratatui must not use another size than the state's.
+fn fixed<W: Write>(backend: FrameBackend<W>) -> io::Result<Terminal<FrameBackend<W>>> {
+    Terminal::with_options(backend, TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) })
+}
+
+/// Draws a frame; in full if `is_stale` is set, or if its size is new.
+fn draw_on<W: Write>(
+    terminal: &mut Terminal<FrameBackend<W>>,
+    size: TerminalSize,
+    is_stale: bool,
+    view: impl FnOnce(&mut Frame<'_>),
+) -> io::Result<()> {
+    let area = Rect::new(0, 0, size.width, size.height);
+    if is_stale || terminal.get_frame().area() != area {
+        // `Terminal::clear` is no alternative: it asks the terminal for its cursor position and fails
+        // without an answer in time, and a slow connection must not keep the console from starting.
+        terminal.backend_mut().resize(size);
+        terminal.resize(area)?;
+    }
+    terminal.draw(view)?;
+    Ok(())
 }
 
 /// The program between the console and the terminal, which may keep control sequences for itself.

@@ -26,7 +26,7 @@ macro_rules! actions {
 actions! {
     // Actions for an engineer on call.
     Rollback, "rollback", "roll back", "Opens the plan that rolls back to what ran before; while a change runs, rolls it back at once.";
-    Candidates, "candidates", "earlier images", "Lists the images this service can be rolled back to: those it ran, and tags of its repository.";
+    Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository.";
     Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
     Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this member.";
     PickImage, "pick-image", "change image", "Lists the tags to change the image of this service to, the newest like it first; the picked one opens the plan that pins it.";
@@ -59,6 +59,9 @@ actions! {
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts rollback images that no registry confirms: they ran here before.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
     Override, "override", "override", "Allows an error that rests on a guess from names, or takes that back; the reason of the change records it.";
+    WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
+    AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
+    Values, "values", "values", "Shows the values of the parts of this rollback, read from the engine now; they are never recorded or copied.";
     StepMode, "step-mode", "pause per unit", "Switches between pauses after each unit and no pauses.";
     MoveUnitDown, "move-unit-down", "move down", "Moves this unit after the next one.";
     MoveUnitUp, "move-unit-up", "move up", "Moves this unit before the previous one.";
@@ -105,7 +108,7 @@ actions! {
     MarkAll, "mark-all", "mark all", "Marks all services that pass the filter, in the flat list all that it lists, or all nodes; again, removes the marks.";
     AllClusters, "all-clusters", "all clusters", "Lists the services of all clusters, or only those of the cluster under the cursor.";
     FlatList, "flat-list", "flat list", "Lists what is wrong in all clusters as one list, the worst first; again, cluster by cluster.";
-    ToggleFold, "toggle-fold", "fold", "Folds or unfolds the selected row.";
+    ToggleFold, "toggle-fold", "fold", "Folds or unfolds the selected row; takes a part of a rollback, or leaves it out.";
     NextPane, "next-pane", "next pane", "Moves to the next pane.";
     PreviousPane, "previous-pane", "previous pane", "Moves to the previous pane.";
     Down, "down", "down", "Moves down by one.";

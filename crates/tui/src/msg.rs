@@ -8,6 +8,7 @@ use pinnace_core::change::{ChangeEvent, ExecutionPolicy, OperatorCommand};
 use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::image::Digest;
 use pinnace_core::logs::{LogEntry, LogNews};
+use pinnace_core::plan::ImageStep;
 use pinnace_core::recording::Recording;
 use pinnace_core::redacted::Redacted;
 use pinnace_core::registry::{FactQuery, FactUpdate, ImageFilesState, ImageInfo};
@@ -96,6 +97,8 @@ pub enum Msg {
         task: String,
         lines: Result<Vec<LogEntry>, String>,
     },
+    /// The end of reading the values of a service's parts, with the reason if it failed. The values are in no message.
+    ValuesRead { service: ServiceId, result: Result<(), String> },
     /// Files of an image, complete or after some more of its layers.
     Files {
         cluster: ClusterId,
@@ -203,6 +206,8 @@ pub enum Effect {
         /// The task's id.
         task: String,
     },
+    /// Reads the values of the parts of a step, for the terminal alone; answered by [`Msg::ValuesRead`].
+    ReadValues { cluster: ClusterId, step: Box<ImageStep> },
     /// Saves lines of a log to a file; answered by a notice.
     SaveLog {
         /// The name of the file, without its extension.

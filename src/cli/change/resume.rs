@@ -51,6 +51,12 @@ pub async fn run(
     let Some(record) = record else {
         return Err(apply::not_taken_over(&slot.change, TakeoverRefusal::NoRecord));
     };
+    if record.plan.has_unknown_step() {
+        if !json {
+            list_steps(&session, &entry, &record);
+        }
+        return Err(StartRefusal::Newer { change: slot.change }.into());
+    }
     let Some(order) = order(*choice) else {
         let group = record.plan.group.clone();
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
@@ -109,6 +115,22 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
         let choices = choices.map(|(option, effect)| json!({ "option": option, "effect": effect }));
         return out.json(&json!({ "change": slot.change, "outcome": "not-started", "plan": plan, "choices": choices }));
     }
+    list_steps(session, entry, record);
+    for (at, step) in plan.active() {
+        if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
+            out.line(&contradiction_note(step, unit_progress.state));
+        } else if edited.contains(&at) {
+            out.line(&format!("another client changed {} since", step.name));
+        }
+    }
+    for (flag, effect) in choices {
+        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.change));
+    }
+}
+
+/// Prints the state of a change, and that of each of its steps.
+fn list_steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) {
+    let (out, slot) = (&session.out, &entry.slot);
     let (group, by) = (&slot.labels.group, &slot.labels.by);
     out.line(&format!("change {} of {group} by {by} is {}", slot.change, entry.outcome()));
     if let Some(question) = slot.labels.sum.strip_prefix(WAITS) {
@@ -121,14 +143,4 @@ fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &
         .map(|(at, step)| vec![format!("  {}", state(at)), step.name.clone(), out::edit(step)])
         .collect();
     out.table(&rows);
-    for (at, step) in plan.active() {
-        if let (true, Some(unit_progress)) = (contradicted.contains(&at), progress.steps.get(at)) {
-            out.line(&contradiction_note(step, unit_progress.state));
-        } else if edited.contains(&at) {
-            out.line(&format!("another client changed {} since", step.name));
-        }
-    }
-    for (flag, effect) in choices {
-        out.line(&format!("pinnace resume {}{cluster} {flag:<11} {effect}", slot.change));
-    }
 }

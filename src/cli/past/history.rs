@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{record, rollback_candidates};
+use super::record;
+use super::rollback_candidates::Candidates;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
@@ -10,7 +11,7 @@ use pinnace_core::history::{TimelineEntry, external_events, timeline};
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
 use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, StepState};
-use pinnace_core::plan::{Scope, SpecImage, Step};
+use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step};
 use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::selector;
@@ -39,9 +40,9 @@ pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<E
         Some((group, Scope::Group)) if group.kind == GroupKind::Service => Some((group, &group.name)),
         _ => None,
     };
-    let images = match service {
-        Some((group, name)) => rollback_candidates::images(&session, &mut world, group, name).await?,
-        None => Vec::new(),
+    let candidates = match service {
+        Some((group, name)) => Candidates::read(&session, &mut world, group, name).await?,
+        None => Candidates::default(),
     };
     let here = local_changes(&session, &world, only.as_ref()).await;
     let entries = timeline(&world, scope);
@@ -54,14 +55,15 @@ pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<E
         events: events.collect(),
         local_only: here,
         external: seen,
-        candidates: images,
+        candidates: candidates.images(),
+        revisions: candidates.revisions(),
     };
     if json {
         session.out.json(&view);
     } else {
         text(&session.out, &entries, &view);
         let now = session.cluster.docker.clock().now();
-        rollback_candidates::text(&session.out, service.map_or("", |(_, name)| name), &view.candidates, now);
+        candidates.print(&session.out, service.map_or("", |(_, name)| name), now);
     }
     Ok(Exit::Done)
 }
@@ -153,6 +155,7 @@ fn unit(step: &Step, state: StepState) -> HistoryUnit {
         to: of.map_or_else(|| SpecImage::new(""), |of| of.to.clone()),
         value_before,
         value_after,
+        restored: step.image().and_then(ImageStep::restored_parts),
         outcome: state.label().to_owned(),
     }
 }
@@ -198,13 +201,16 @@ fn details(out: &Out, change: &HistoryChange, offset: i32) {
     for order in &change.orders {
         out.line(&clean(&format!("    {}  {} by {}", when(Some(order.at), offset), order.order, order.by)));
     }
+    let images = |step: &HistoryUnit| format!("{} → {}", out::short(&step.from.image), out::short(&step.to.image));
     let rows = change.units.iter().map(|step| {
         vec![
             format!("    {}", step.outcome),
             step.service.clone(),
-            match (&step.value_before, &step.value_after) {
-                (Some(before), Some(after)) => format!("{before} → {after}"),
-                _ => format!("{} → {}", out::short(&step.from.image), out::short(&step.to.image)),
+            match (&step.value_before, &step.value_after, &step.restored) {
+                (Some(before), Some(after), _) => format!("{before} → {after}"),
+                (.., Some(parts)) if step.from == step.to => format!("restores {parts}"),
+                (.., Some(parts)) => format!("{} with the earlier {parts}", images(step)),
+                _ => images(step),
             },
         ]
     });

@@ -284,6 +284,58 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
 }
 
 #[test]
+fn the_values_of_a_rollback_reach_the_terminal_and_nothing_else() {
+    let simulated = Simulated::start();
+    let engine = Engine::new(&simulated.socket());
+    let (earlier, now) = (PLANTED[3].1, PLANTED[2].1);
+    let mut service = engine.get("/services/shop_a");
+    service["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"][0] = json!(format!("PGPASSWORD={now}"));
+    engine.post(
+        &format!("/services/shop_a/update?version={}", service["Version"]["Index"]),
+        &service["Spec"].to_string(),
+    );
+
+    let home = tempfile::tempdir().unwrap();
+    let path = |name: &str| home.path().join(name).display().to_string();
+    let mut environment = vec![
+        ("DOCKER_HOST".to_owned(), format!("unix://{}", simulated.socket().display())),
+        ("PINNACE_LOG_LEVEL".to_owned(), "debug".to_owned()),
+    ];
+    environment.extend(
+        ["XDG_STATE_HOME", "XDG_CONFIG_HOME", "DOCKER_CONFIG", "PINNACE_LOG"].map(|name| (name.to_owned(), path(name))),
+    );
+    let program = Path::new(env!("CARGO_BIN_EXE_pinnace"));
+    let mut terminal = Terminal::start(program, &["--record", &path("cast")], &environment, (140, 45));
+    let at = |terminal: &mut Terminal, keys: &str, what: &str| {
+        terminal.press(keys);
+        terminal.wait(what, Duration::from_secs(20), |text| text.contains(what));
+    };
+    at(&mut terminal, "", "shop");
+    at(&mut terminal, "/shop_a\rggG", "1 shown");
+    at(&mut terminal, "B", "rev-");
+    at(&mut terminal, "j\r", "plan is up to date");
+    at(&mut terminal, "v", now);
+    // The key that copies means nothing in the window, and the whole screen is drawn once more.
+    terminal.press("y\u{c}");
+    terminal.wait("both values", Duration::from_secs(20), |text| text.contains(now) && text.contains(earlier));
+    let mut seen = Seen::default();
+    at(&mut terminal, "m", " messages ");
+    terminal.wait("no value", Duration::from_secs(20), |text| found(text).is_none());
+    terminal.press("\u{3}");
+    assert_eq!(terminal.end(Duration::from_secs(20)), 0);
+
+    assert!(!terminal.written().contains("\u{1b}]52;"), "nothing was copied");
+    seen.recording(&home.path().join("cast"));
+    assert!(seen.0["a recorded screen"].contains("earlier  (shown on the screen only)"));
+    seen.files(home.path());
+    assert!(seen.0[&path("PINNACE_LOG")].contains("/tasks?"));
+    seen.store(&engine);
+    let leaks: Vec<String> =
+        seen.0.iter().filter_map(|(place, text)| Some(format!("{place}: {}", found(text)?))).collect();
+    assert!(leaks.is_empty(), "{leaks:#?}");
+}
+
+#[test]
 fn no_secret_is_written_anywhere() {
     let simulated = Simulated::start();
     let hosts = hosts(simulated.port);

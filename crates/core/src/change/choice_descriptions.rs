@@ -1,5 +1,5 @@
 //! Descriptions of what each order would do to a change that waits or was left unfinished. They name
-//! images, not directions.
+//! images and parts, not directions.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,6 +8,7 @@ use crate::id::ServiceId;
 use crate::image::image_at;
 use crate::journal::{ChangeState, Direction, GroupHistory, StepState};
 use crate::plan::{ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, Values};
+use crate::sanitize::clean;
 use crate::time::{Time, age};
 
 use super::event::OperatorCommand;
@@ -84,7 +85,8 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else if back.is_empty() && plan.kind == PlanKind::Nodes {
                 "end the change: no node was changed".to_owned()
             } else if back.is_empty() {
-                let is_image = plan.active().all(|(_, step)| step.image().is_some());
+                let is_image =
+                    plan.active().all(|(_, step)| step.image().is_some_and(|image| image.restore().is_none()));
                 format!("end the change: no unit has the new {}", if is_image { "image" } else { "value" })
             } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
@@ -142,13 +144,15 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     }
     let verb = if is_forward { "bring" } else { "return" };
     // A redeploy keeps the image, and its way back restarts the tasks once more.
-    let is_restart = |unit: &&&Step| unit.image().is_some_and(ImageStep::keeps_image);
+    let is_restart = |unit: &&&Step| unit.image().is_some_and(|image| image.keeps_image() && image.restore().is_none());
     let restarts = steps.iter().filter(is_restart).map(|unit| unit.short_name()).collect::<Vec<_>>().join(", ");
     let again = if is_forward { "" } else { " again, with the same image" };
     let restarts = (!restarts.is_empty()).then(|| format!("restart the tasks of {restarts}{again}"));
     let mut parts: Vec<(String, Vec<String>)> = Vec::new();
     for unit in steps.iter().filter(|unit| !is_restart(unit)) {
-        let target = if let Some(step) = unit.image() {
+        let target = if let Some(revision) = unit.image().and_then(|step| revision(step, direction)) {
+            revision
+        } else if let Some(step) = unit.image() {
             let image = step.toward(direction);
             let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
             let fared = if !is_forward && has_run() {
@@ -173,6 +177,17 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     let targets = targets.collect::<Vec<_>>().join("; ");
     let moves = (!targets.is_empty()).then(|| format!("{verb} {targets}"));
     moves.into_iter().chain(restarts).collect::<Vec<_>>().join(", and ")
+}
+
+/// Describes what a step that restores parts gives its service: `the earlier environment DB_URL`. `None` for any other step.
+fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
+    let parts = clean(&step.restored_parts()?);
+    let image = if step.keeps_image() { String::new() } else { format!("{} with ", image_at(step.toward(direction))) };
+    Some(match direction {
+        Direction::Forward => format!("{image}the earlier {parts}"),
+        Direction::Back if step.restore()?.origin_failed => format!("{image}the replaced {parts} (was failing)"),
+        Direction::Back => format!("{image}the replaced {parts}"),
+    })
 }
 
 /// Describes how an image fared in a service, by the changes before number `before` that deployed it: `ran at least 9d`,

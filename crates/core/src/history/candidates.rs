@@ -41,6 +41,44 @@ pub struct RollbackCandidate {
     pub nodes: Vec<String>,
     /// Set on the image that the spec has now.
     pub is_now: bool,
+    /// The engine's copy of what ran with the image.
+    pub copy: EngineCopy,
+}
+
+/// Whether the engine has a copy of a candidate's revision.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EngineCopy {
+    /// The candidate is only an image: revisions were not looked at, or the service never had it.
+    Unknown,
+    /// No task and no spec has the image any more. The image alone can still be restored.
+    Gone,
+    Kept(ListedRevision),
+}
+
+/// A revision in the list of candidates.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ListedRevision {
+    /// The id that `--to` takes.
+    pub id: String,
+    /// Its difference from the revision before it, in words; empty for the oldest one that has a copy.
+    pub difference: String,
+    /// Set if it differs from the present revision in more than the image.
+    pub has_other_parts: bool,
+}
+
+impl EngineCopy {
+    pub fn revision(&self) -> Option<&ListedRevision> {
+        if let Self::Kept(revision) = self { Some(revision) } else { None }
+    }
+
+    /// Returns the revision's difference from the one before it, or says that the copy is gone.
+    pub fn describe(&self) -> &str {
+        match self {
+            Self::Unknown => "",
+            Self::Gone => "no copy left: image only",
+            Self::Kept(revision) => &revision.difference,
+        }
+    }
 }
 
 /// Lists the rollback candidates: first every image that the service is known to have had, in the order of [`known`],
@@ -201,6 +239,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
             fared: ImageRunOutcome::Never,
             nodes: Vec::new(),
             is_now: false,
+            copy: EngineCopy::Unknown,
         })
     };
     // To roll back, an older version is more likely meant than a newer one.
@@ -338,7 +377,16 @@ impl RunEvidence {
             Some(digest) => ran_on(world, group, digest, did_run).into_keys().collect(),
             None => hosts(world, service, &tasks),
         };
-        RollbackCandidate { digest, source: self.source, last: self.until, fared, nodes, is_now, places: self.places }
+        RollbackCandidate {
+            digest,
+            source: self.source,
+            last: self.until,
+            fared,
+            nodes,
+            is_now,
+            places: self.places,
+            copy: EngineCopy::Unknown,
+        }
     }
 }
 

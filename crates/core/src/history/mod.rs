@@ -13,6 +13,7 @@ mod image_cache;
 mod node_condition;
 mod pins_in_force;
 pub mod returned;
+mod revision_list;
 mod revisions;
 mod service_steps;
 mod service_update;
@@ -21,7 +22,9 @@ mod timeline;
 
 pub use candidates::ImageRunOutcome;
 pub use candidates::Pullable;
-pub use candidates::{CHANGES, RollbackCandidate, earlier, had_others, known, queries, wants_of};
+pub use candidates::{
+    CHANGES, EngineCopy, ListedRevision, RollbackCandidate, earlier, had_others, known, queries, wants_of,
+};
 pub(crate) use deploy_origin::deploy_origin;
 pub use edit_description::describe_edits;
 pub(crate) use edit_description::{field_word, join_parts, part_words};
@@ -35,6 +38,7 @@ pub use image_cache::describe;
 pub(crate) use image_cache::{landings, ran_on};
 pub use node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
 pub use pins_in_force::in_force;
+pub use revision_list::{offers_parts, revision_list};
 pub use revisions::{Revision, RevisionChange, changed_since_good, offered, revisions};
 pub(crate) use revisions::{has_own_trouble, is_failing, is_revision_id, last_good};
 pub(crate) use service_steps::redone;

@@ -282,7 +282,7 @@ fn describe_change(entry: &ChangeEntry) -> String {
     let same = active.iter().all(|step| target(step) == target(first));
     let word = record.plan.image_verb();
     let more = if same { String::new() } else { " and others".to_owned() };
-    let image = to;
+    let image = first.parts_alone().map_or(to, |parts| format!("the earlier {parts}"));
     let count = active.len();
     clean(&match active.as_slice() {
         [unit] => format!("{}: {word}{image}", unit.member),

@@ -313,7 +313,7 @@ impl Facts {
     pub fn forget_tags(&mut self) {
         self.swarm.clear();
         self.logins.retain(|_, fact| matches!(fact, Fact::Pending));
-        self.secrets.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.forget_secrets();
         let lasts = |reference: &str, known: bool| reference.contains('@') && known;
         for facts in [&mut self.images, &mut self.engine] {
             facts.retain(|reference, fact| matches!(fact, Fact::Pending) || lasts(reference, fact.known().is_some()));
@@ -324,6 +324,11 @@ impl Facts {
         if !matches!(self.versions, Fact::Pending) {
             self.versions = Fact::Unknown;
         }
+    }
+
+    /// Removes the answers about secrets and configs, which may have been removed since.
+    pub fn forget_secrets(&mut self) {
+        self.secrets.retain(|_, fact| matches!(fact, Fact::Pending));
     }
 
     /// Returns the references whose registry refused the credentials, or requires some.

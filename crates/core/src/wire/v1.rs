@@ -166,6 +166,31 @@ pub struct HistoryOutput {
     /// Empty unless a service is named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub candidates: Vec<HistoryCandidate>,
+    /// The revisions of a service of which the engine has a copy: the present one, then those that ran. Empty unless a service is
+    /// named.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub revisions: Vec<HistoryRevision>,
+}
+
+/// A revision in [`HistoryOutput`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HistoryRevision {
+    /// The id that `--to` accepts.
+    pub id: String,
+    #[serde(flatten)]
+    pub image: SpecImage,
+    /// Set on the revision that the service's spec has now.
+    #[serde(rename = "now")]
+    pub is_now: bool,
+    /// The time at which the service is last known to have had it.
+    pub last: Option<Time>,
+    /// How it fared, in the words of [`HistoryCandidate::result`].
+    pub result: String,
+    /// Its difference from the revision before it, in words; `None` for the oldest one.
+    pub difference: Option<String>,
+    /// Set if it differs from the present revision in more than the image.
+    #[serde(rename = "other_parts")]
+    pub has_other_parts: bool,
 }
 
 /// A rollback candidate in [`HistoryOutput`].
@@ -243,6 +268,9 @@ pub struct HistoryUnit {
     /// The value that the change was to bring, if it was not about an image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_after: Option<String>,
+    /// The parts besides the image that a rollback was to restore, in words: `environment DB_URL`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored: Option<String>,
     /// The state of the unit: `untouched`, `updating`, `done`, `rolling-back`, `rolled-back`, `failed` or `superseded`.
     pub outcome: String,
 }

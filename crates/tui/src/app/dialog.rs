@@ -16,7 +16,7 @@ use crate::dialogs::help::{self, HelpLine};
 use crate::dialogs::palette::view;
 use crate::dialogs::picker::{self, PickerChoice, PickerState};
 use crate::dialogs::texts::{self, ask, text};
-use crate::dialogs::{image_picker, login};
+use crate::dialogs::{image_picker, login, part_values};
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::motion::ListState;
@@ -127,6 +127,9 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             confirmation::carry_out(state, what, effects);
         }
         Some(Dialog::Help(_) | Dialog::Detail(_)) => slide(state, action),
+        Some(Dialog::Values(dialog)) => {
+            dialog.top = motion::moved(action, dialog.top, dialog.parts.len(), 1).unwrap_or(dialog.top);
+        }
         _ => {}
     }
 }
@@ -298,6 +301,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
         Some(Dialog::Themes(list, _)) => picker::view(frame, area, &state.model, theme, "theme", list),
         Some(Dialog::Messages(scroll)) => texts::messages(frame, area, &state.model, theme, *scroll),
         Some(Dialog::Detail(detail)) => text(frame, area, &state.model, theme, detail),
+        Some(Dialog::Values(dialog)) => part_values::view(frame, area, (&state.model, theme), dialog, &[]),
         Some(Dialog::Images(picker)) => image_picker::view(frame, area, &state.model, theme, picker),
         Some(Dialog::Login(form)) => login::view(frame, area, &state.model, theme, form),
         Some(Dialog::Ask(question)) => ask(frame, area, &state.model, theme, question),

@@ -44,6 +44,7 @@ use crate::dialogs::image_picker::ImagePicker;
 use crate::dialogs::login::LoginForm;
 use crate::dialogs::node_actions;
 use crate::dialogs::palette::Palette;
+use crate::dialogs::part_values::ValuesDialog;
 use crate::dialogs::picker::PickerState;
 use crate::layout::TerminalSize;
 use crate::model::banner::problem;
@@ -101,6 +102,8 @@ pub enum Dialog {
     Messages(ListState),
     /// A text in full, such as the cause of a failure.
     Detail(TextDialog),
+    /// The values of the parts of a rollback.
+    Values(ValuesDialog),
     /// An input line.
     FooterInput(FooterInput),
     /// A question to confirm.
@@ -115,7 +118,7 @@ impl Dialog {
     /// Returns the section of the keymap for this dialog.
     pub fn context(&self) -> KeyContext {
         match self {
-            Self::Help(_) | Self::Detail(_) => KeyContext::Help,
+            Self::Help(_) | Self::Detail(_) | Self::Values(_) => KeyContext::Help,
             Self::Palette(_) | Self::Themes(..) | Self::NodeActions(..) | Self::Images(_) => KeyContext::Palette,
             Self::Messages(_) => KeyContext::Messages,
             Self::FooterInput(_) | Self::Login(_) => KeyContext::FooterInput,
@@ -248,6 +251,10 @@ fn perform(state: &mut State, intent: Intent, effects: &mut Vec<Effect>) {
         Intent::Order(order) => confirmation::carry_out(state, ActionToConfirm::OperatorCommand(order), effects),
         Intent::Prompt { what, before } => input_line::open(state, what, before),
         Intent::Show(text) => state.set_dialog(Some(Dialog::Detail(text))),
+        Intent::ShowValues { cluster, step } => {
+            state.set_dialog(ValuesDialog::of(&step).map(Dialog::Values));
+            effects.extend(step.image().map(|image| Effect::ReadValues { cluster, step: Box::new(image.clone()) }));
+        }
         Intent::PickImage { targets, name } => {
             let picker = ImagePicker::open(&mut state.model, targets, name);
             state.set_dialog(picker.map(|picker| Dialog::Images(Box::new(picker))));

@@ -117,6 +117,10 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::ChangeEnded { cluster, change, text } => changes::finished(state, cluster, &change, &text),
         Msg::ChangeEvent { cluster, change, event } => changes::take(state, cluster, &change, &event, &mut effects),
         Msg::LoggedIn { cluster, host, user } => logged_in(state, cluster, &host, &user),
+        Msg::ValuesRead { service, result } => match &mut state.modal {
+            Some(Dialog::Values(dialog)) if dialog.service == service => dialog.read = Some(result),
+            _ => {}
+        },
         Msg::Notice(notice) => state.model.note(notice),
     }
     effects

@@ -16,8 +16,9 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use crate::app::{State, dialog, footer, header, tour};
+use crate::app::{Dialog, State, dialog, footer, header, tour};
 use crate::config::{StyleRole, Theme};
+use crate::dialogs::part_values::{self, ShownValues};
 use crate::layout::{FrameLayout, LEAST};
 use crate::widgets::line_builder;
 use crate::wrap::wrapped;
@@ -36,6 +37,14 @@ pub fn view(frame: &mut Frame<'_>, state: &State, theme: &Theme) {
     tour::view(frame, tour, state, theme);
     footer::notice(frame, notice, &state.model, theme);
     footer::view(frame, footer, state, theme);
+}
+
+/// Draws the values of a rollback's parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
+/// to the terminal and nowhere else.
+pub fn reveal(frame: &mut Frame<'_>, state: &State, theme: &Theme, values: &[ShownValues]) {
+    if let (Some(Dialog::Values(dialog)), true) = (&state.modal, state.model.size.is_enough()) {
+        part_values::view(frame, state.model.frame_layout().body, (&state.model, theme), dialog, values);
+    }
 }
 
 fn too_small(frame: &mut Frame<'_>, all: Rect, theme: &Theme) {

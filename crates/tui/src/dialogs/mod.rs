@@ -6,5 +6,6 @@ pub(crate) mod image_picker;
 pub mod login;
 pub(crate) mod node_actions;
 pub mod palette;
+pub mod part_values;
 pub(crate) mod picker;
 pub(crate) mod texts;

@@ -4,11 +4,13 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use pinnace_core::history::{
-    CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, undoes_rollback, way_back,
+    CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions, undoes_rollback,
+    way_back,
 };
 use pinnace_core::id::ServiceId;
-use pinnace_core::image::{digest_of, short};
+use pinnace_core::image::{digest_of, same, short};
 use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::time::{Time, age};
 
@@ -29,6 +31,19 @@ pub struct RollbackTargetSummary {
     pub may_be_present: bool,
     /// When another image replaced it, or when its task ended if only an old task shows it.
     pub note: String,
+    /// `None` if only the image goes back.
+    pub parts: Option<UndoneParts>,
+}
+
+/// What a rollback restores besides the image.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UndoneParts {
+    /// Their names, at least one: `DB_URL`, `command`.
+    pub names: Vec<String>,
+    /// Set if the image goes back too.
+    pub with_image: bool,
+    /// The time since they changed: `2m`.
+    pub age: Option<String>,
 }
 
 /// The rollback of the selected service. It is kept: the footer and the availability of several
@@ -46,6 +61,8 @@ pub struct SelectedRollback {
     pub(crate) is_choice: bool,
     /// Set if the service has not run well since an edit of more than its image.
     pub(crate) has_other_edit: bool,
+    /// Set if the service never had another image, and a plan offers the other parts that changed.
+    pub(crate) offers_parts: bool,
     pub(crate) summary: Option<RollbackTargetSummary>,
 }
 
@@ -61,11 +78,14 @@ fn search(
         _ => None,
     };
     let has_other_edit = one.world.other_edit(service).is_some();
+    let is_choice = has_none && !has_other_edit && had_others(&one.world, &group, service, model.now);
+    let is_without_image = search == TargetSearch::NoneKnown && !is_choice && !has_other_edit;
     SelectedRollback {
         cluster,
         service: service.id.clone(),
         at: model.now,
-        is_choice: has_none && !has_other_edit && had_others(&one.world, &group, service, model.now),
+        is_choice,
+        offers_parts: is_without_image && offers_parts(&one.world, &group, service),
         has_other_edit,
         search,
         summary,
@@ -97,7 +117,22 @@ fn summary(
         undoes_rollback: undoes_rollback(world, group, service, &way.places.image),
         may_be_present: way.may_be_present_build(world, &one.facts, group, service),
         note,
+        parts: undone_parts(now, (one, group, service), way),
     }
+}
+
+fn undone_parts(
+    now: Time,
+    (one, group, service): (&ClusterState, &GroupKey, &Service),
+    way: &RollbackTarget,
+) -> Option<UndoneParts> {
+    let target = way.revision.as_deref()?;
+    let names = revisions(&one.world, group, service).first()?.part_names(target);
+    (!names.is_empty()).then(|| UndoneParts {
+        names: names.iter().map(|name| clean(name)).collect(),
+        with_image: !same(&way.places.image, service.image()),
+        age: target.last.or(way.at).map(|at| age(now.since(at))),
+    })
 }
 
 /// Returns the rollback of the selected service; `None` if no service is selected.

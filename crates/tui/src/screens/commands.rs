@@ -41,7 +41,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         match &rollback.search {
             _ if rollback.is_choice => return open_candidates(selection),
             // The plan names the edit, and how to undo it.
-            _ if rollback.has_other_edit => {}
+            _ if rollback.has_other_edit || rollback.offers_parts => {}
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
                 if was_scaled_last(&one.world, &group, service) =>
             {
@@ -258,8 +258,10 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
 pub(crate) fn service_label(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
     match action {
         Action::Rollback if is_choice(model, selection) => Some("choose a rollback".to_owned()),
+        Action::Rollback if selected_rollback(model, selection)?.offers_parts => Some("choose what to undo".to_owned()),
         // It stands behind the key that rolls back to its target, and reads on from there.
-        Action::Candidates => target_summary(model, selection).map(|_| "to another".to_owned()),
+        Action::Candidates => target_summary(model, selection)
+            .map(|target| if target.parts.is_some() { "revisions" } else { "to another" }.to_owned()),
         Action::NodeActions => Some(format!("activate {} …", clean(&selected_node(model, selection).ok()?.hostname))),
         _ => None,
     }

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
-use pinnace_core::plan::{DriftResolution, Goal, ReplicaTarget};
+use pinnace_core::plan::{DriftResolution, Goal, ReplicaTarget, Step};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::GroupKey;
 use ratatui::Frame;
@@ -160,6 +160,11 @@ pub enum Intent {
         before: Option<String>,
     },
     Show(TextDialog),
+    /// Reads the values of the parts of a step, and shows them.
+    ShowValues {
+        cluster: ClusterId,
+        step: Box<Step>,
+    },
     /// Lists the images to pin; `name` says what the pins cover.
     PickImage {
         targets: Vec<PinTarget>,

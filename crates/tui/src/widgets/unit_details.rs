@@ -67,6 +67,10 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
         page.fact("from", &[(StyleRole::Removed, from)]);
         page.fact("to", &[(StyleRole::Added, to)]);
     }
+    // A plan has a row for each part.
+    if let Some(parts) = step.image().and_then(ImageStep::restored_parts).filter(|_| view == StepView::Applied) {
+        page.fact("restores", &[(StyleRole::Text, clean(&parts))]);
+    }
     for (at, reason) in step.reasons.iter().enumerate() {
         page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
     }

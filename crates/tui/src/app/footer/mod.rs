@@ -13,7 +13,7 @@ use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, resolve_for};
 use crate::config::{Binding, StyleRole, Theme};
 use crate::dialogs::{footer_input, login};
-use crate::model::rollback::{RollbackTargetSummary, target_summary};
+use crate::model::rollback::{RollbackTargetSummary, UndoneParts, target_summary};
 use crate::model::selection::Selection;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
@@ -315,6 +315,9 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         Action::AcceptUnverified
         | Action::StopFirst
         | Action::Override
+        | Action::WholeDeploy
+        | Action::AllAtOnce
+        | Action::Values
         | Action::ToPin
         | Action::AcceptDrift
         | Action::Why
@@ -384,6 +387,9 @@ pub(super) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKe
 /// name gets shorter first; then the note is left out. A question mark says that it may be the present build.
 pub(super) fn target_label(target: &RollbackTargetSummary, free: usize, room: usize) -> String {
     const LEAST: usize = 12;
+    if let Some(parts) = &target.parts {
+        return parts_label(&target.image, parts, free);
+    }
     let most = if room < 100 { 14 } else { 30 };
     let digest = target.digest.as_ref().map(|digest| format!(" @{}", &digest[..4])).unwrap_or_default();
     let digest = if target.may_be_present { digest + "?" } else { digest };
@@ -394,6 +400,26 @@ pub(super) fn target_label(target: &RollbackTargetSummary, free: usize, room: us
     // The whole name is worth more than the note.
     let note = if left(&note) < width(&target.image).min(most) { "" } else { &note };
     format!("{verb}{}{digest}{note}", middle(&target.image, left(note).clamp(least, most.max(least))))
+}
+
+/// Returns the label of a rollback that restores more than the image: the fullest wording that fits into `free` cells.
+fn parts_label(image: &str, parts: &UndoneParts, free: usize) -> String {
+    const LEAST: usize = 12;
+    let ago = parts.age.as_ref().map(|age| format!(" ({age} ago)")).unwrap_or_default();
+    let names = |most: usize| {
+        let more = parts.names.len().saturating_sub(most);
+        let listed = parts.names[..parts.names.len() - more].join(", ");
+        if more == 0 { listed } else { format!("{listed} +{more}") }
+    };
+    let named = format!("roll back to {image}, undo ");
+    let starts: &[&str] = if parts.with_image { &[&named, "undo image, "] } else { &["undo "] };
+    let wordings = |start: &&str| {
+        [(3, ago.as_str()), (1, &ago), (1, "")].map(|(most, ago)| format!("{start}{}{ago}", names(most)))
+    };
+    starts.iter().flat_map(wordings).find(|label| width(label) <= free).unwrap_or_else(|| {
+        let start = starts[starts.len() - 1];
+        format!("{start}{}", middle(&names(1), free.saturating_sub(width(start)).max(LEAST)))
+    })
 }
 
 /// Returns the label of the key that answers a question with yes.

@@ -5,7 +5,7 @@ mod view;
 use std::collections::BTreeSet;
 
 use pinnace_core::history;
-use pinnace_core::history::{Pullable, RollbackCandidate, earlier, wants_of};
+use pinnace_core::history::{EngineCopy, Pullable, RollbackCandidate, revision_list, wants_of};
 use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{Goal, RollbackChoice, Scope};
 use pinnace_core::registry::FactQuery;
@@ -39,7 +39,7 @@ pub struct CandidatesState {
     pub group: GroupKey,
     /// The candidates, newest first; rebuilt after every change of the data they come from.
     pub rows: Vec<RollbackCandidate>,
-    /// The image reference of the chosen row; it stays chosen while rows are added or removed.
+    /// The target of the chosen row; it stays chosen while rows are added or removed.
     pub chosen: Option<String>,
     /// The first line shown.
     pub top: usize,
@@ -58,7 +58,7 @@ impl CandidatesState {
     pub fn look(&mut self, one: &ClusterState) {
         if let Some(service) = one.world.services.get(&self.service) {
             let now = one.world.heard.unwrap_or_default();
-            self.rows = earlier(&one.world, &self.group, service, &one.facts, now);
+            self.rows = revision_list(&one.world, &self.group, service, &one.facts, now);
         }
     }
 
@@ -67,8 +67,8 @@ impl CandidatesState {
     pub fn at(&self) -> usize {
         // A row keeps its identity when its tag gets a digest, so a match without the digest counts too.
         let bare = |text: &str| text.split('@').next().unwrap_or_default().to_owned();
-        let is = |text: &str| self.rows.iter().position(|one| one.places.image == text);
-        let becomes = |text: &str| self.rows.iter().position(|one| bare(&one.places.image) == text);
+        let is = |text: &str| self.rows.iter().position(|one| target(one) == text);
+        let becomes = |text: &str| self.rows.iter().position(|one| bare(target(one)) == text);
         let chosen = self.chosen.as_deref().and_then(|text| is(text).or_else(|| becomes(text)));
         let good = || self.rows.iter().position(|one| !one.is_now && one.fared.is_good());
         chosen.or_else(good).unwrap_or(0)
@@ -86,14 +86,25 @@ impl CandidatesState {
     }
 }
 
-/// Plans a rollback to the image under the cursor; an error if the service runs that image now.
+/// Returns the id of a row's revision if it has other parts than the present one.
+fn other_revision(row: &RollbackCandidate) -> Option<&str> {
+    row.copy.revision().filter(|revision| revision.has_other_parts).map(|revision| revision.id.as_str())
+}
+
+/// Returns what a rollback to a row names: a revision, else the image.
+fn target(row: &RollbackCandidate) -> &str {
+    other_revision(row).unwrap_or(&row.places.image)
+}
+
+/// Plans a rollback to the row under the cursor; an error if the service runs that now.
 pub(crate) fn roll_back(screen: &CandidatesState) -> Resolution {
     let one = screen.choice().ok_or(Unavailable::NoRow)?;
     if one.is_now {
         return Err(Unavailable::RunsIt);
     }
     let scope = Scope::Service(screen.name.clone());
-    let to = Some(RollbackChoice::Image(one.places.image.clone()));
+    let choice = if other_revision(one).is_some() { RollbackChoice::Revision } else { RollbackChoice::Image };
+    let to = Some(choice(target(one).to_owned()));
     Ok(Intent::plan(screen.cluster, Goal::Back { group: screen.group.clone(), scope, to }))
 }
 
@@ -109,9 +120,15 @@ pub fn pullable(one: &ClusterState, row: &RollbackCandidate) -> (&'static str, P
     (word, known)
 }
 
-/// Describes a candidate for the panel below the list: its full reference, then its source, nodes and problems.
+/// Describes a candidate for the panel below the list: its full reference, then its revision, source, nodes and problems.
 pub fn about(one: &ClusterState, row: &RollbackCandidate) -> [String; 2] {
-    let mut parts = vec![clean(&row.source.describe())];
+    let mut parts = Vec::from_iter(match &row.copy {
+        EngineCopy::Unknown => None,
+        EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
+        EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(revision.id.clone()),
+        EngineCopy::Kept(revision) => Some(format!("{}: {}", revision.id, revision.difference)),
+    });
+    parts.push(clean(&row.source.describe()));
     if row.digest.is_none() {
         parts.push("digest not known: the tag may name another image now".to_owned());
     }
@@ -187,7 +204,7 @@ impl Screen for CandidatesState {
                 let Some(at) = motion::moved(action, self.at(), self.rows.len(), page) else {
                     return ActionOutcome::NotMine;
                 };
-                self.chosen = self.rows.get(at).map(|one| one.places.image.clone());
+                self.chosen = self.rows.get(at).map(|one| target(one).to_owned());
                 self.top = self.scroll(page).top;
             }
         }

@@ -20,7 +20,7 @@ use crate::config::{StyleRole, Theme};
 use crate::layout;
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
-use crate::screens::candidates::{CandidatesState, about, page, pullable};
+use crate::screens::candidates::{CandidatesState, about, other_revision, page, pullable};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
@@ -69,7 +69,8 @@ fn summary(one: &ClusterState, model: &Model, theme: &Theme, room: usize, screen
     let earlier = if earlier == 0 { String::new() } else { format!(", {earlier} that it had before") };
     let tags =
         if tags == 0 { String::new() } else { format!(", {tags} other {} of its repository", plural(tags, "tag")) };
-    let text = format!("the present image{earlier}{tags}");
+    let present = if has_parts(&screen.rows) { "revision" } else { "image" };
+    let text = format!("the present {present}{earlier}{tags}");
     pen.gap(1).put(StyleRole::Dim, &text);
     match one.world.health(&screen.service) {
         Some(health) => {
@@ -131,7 +132,21 @@ fn columns<'a>(
         };
         pen.column(role, &row.fared.describe(), cells);
     });
-    let registry = Column::left("REGISTRY", registry, |pen, row: &RollbackCandidate, cells| {
+    let registry = registry_column(one, registry);
+    let ran_on = Column::rest("RAN ON", |pen, row: &RollbackCandidate| {
+        let nodes = row.nodes.iter().map(|node| clean(node)).collect::<Vec<_>>().join(", ");
+        let started = !matches!(row.fared, ImageRunOutcome::Never | ImageRunOutcome::NeverStarted);
+        pen.put(StyleRole::Dim, if nodes.is_empty() && started { "not known" } else { &nodes });
+    });
+    if has_parts(rows) {
+        let [id, difference] = revision_columns();
+        return vec![image.after(2), id.from(NODES_FROM), last, fared.after(2), registry, difference];
+    }
+    vec![image.after(2), digest.after(1).from(DIGEST_FROM), last, fared.after(2), registry, ran_on.from(NODES_FROM)]
+}
+
+fn registry_column(one: &ClusterState, cells: usize) -> Column<'_, RollbackCandidate> {
+    Column::left("REGISTRY", cells, |pen, row: &RollbackCandidate, cells| {
         let (word, known) = pullable(one, row);
         let role = match known {
             Pullable::Yes => StyleRole::Text,
@@ -139,13 +154,25 @@ fn columns<'a>(
             Pullable::Pending => StyleRole::Dim,
         };
         pen.column(role, word, cells);
+    })
+}
+
+/// Returns whether rows differ in more than their images. Their difference is then worth more than digests and nodes, which the
+/// lines below the list have too.
+fn has_parts(rows: &[RollbackCandidate]) -> bool {
+    rows.iter().any(|row| other_revision(row).is_some())
+}
+
+/// Builds the columns for a revision's id, and for its difference from the one before it.
+fn revision_columns<'a>() -> [Column<'a, RollbackCandidate>; 2] {
+    let id = Column::left("REVISION", 13, |pen, row: &RollbackCandidate, cells| {
+        pen.column(StyleRole::Dim, row.copy.revision().map_or("", |revision| &revision.id), cells);
     });
-    let ran_on = Column::rest("RAN ON", |pen, row: &RollbackCandidate| {
-        let nodes = row.nodes.iter().map(|node| clean(node)).collect::<Vec<_>>().join(", ");
-        let started = !matches!(row.fared, ImageRunOutcome::Never | ImageRunOutcome::NeverStarted);
-        pen.put(StyleRole::Dim, if nodes.is_empty() && started { "not known" } else { &nodes });
+    let difference = Column::rest("DIFFERENCE", |pen, row: &RollbackCandidate| {
+        let role = if row.copy.revision().is_some() { StyleRole::Text } else { StyleRole::Dim };
+        pen.put(role, row.copy.describe());
     });
-    vec![image.after(2), digest.after(1).from(DIGEST_FROM), last, fared.after(2), registry, ran_on.from(NODES_FROM)]
+    [id, difference]
 }
 
 fn is_failed(row: &RollbackCandidate) -> bool {

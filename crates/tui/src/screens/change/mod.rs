@@ -79,6 +79,9 @@ impl ChangeScreenState {
             check_order(model, self, order)?;
         }
         let seen = shown(model, self).ok_or(Unavailable::NotHere)?;
+        if seen.is_newer() {
+            return Err(Unavailable::Obstacle(NEWER.to_owned()));
+        }
         let risks_data = || seen.plan.is_some_and(|plan| !seen.progress.with_changed_data(plan).is_empty());
         let is_asked = seen.is_left_open()
             || match order {
@@ -141,6 +144,11 @@ impl ShownChange<'_> {
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
     }
 
+    /// Returns whether the change has a step that only a newer pinnace knows.
+    pub(crate) fn is_newer(&self) -> bool {
+        self.plan.is_some_and(Plan::has_unknown_step)
+    }
+
     /// Returns whether the change is running in this console.
     pub(crate) fn is_running(&self) -> bool {
         matches!(self.stage, Some(ChangeStage::Running { .. }))
@@ -193,6 +201,7 @@ fn returns(plan: &Plan) -> bool {
 /// ends the change too, and one key for that is enough.
 pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> bool {
     match order {
+        _ if shown.is_newer() => false,
         OperatorCommand::Continue => !describe(order, shown).contains("end the change"),
         OperatorCommand::RollBack => {
             !shown.plan.is_some_and(Plan::is_irreversible) && !describe(order, shown).contains("end the change")
@@ -411,6 +420,9 @@ impl Screen for ChangeScreenState {
     }
 }
 
+/// The reason why a change with a step of an unknown kind takes no order.
+const NEWER: &str = "a newer pinnace made this change, and only a newer one can take it over";
+
 /// The reason why a rollback would change nothing.
 const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";
 
@@ -420,6 +432,7 @@ fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand
     if seen.is_left_open() {
         return match order {
             _ if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
+            _ if seen.is_newer() => Err(Unavailable::Obstacle(NEWER.to_owned())),
             OperatorCommand::Stop => Err(Unavailable::ForeignChange),
             _ if seen.plan.is_none() => Err(Unavailable::Reading),
             _ => Ok(()),
@@ -602,12 +615,19 @@ fn failed_unit(model: &Model, screen: &ChangeScreenState) -> Option<usize> {
 /// Returns the first known task that ran and failed with the image that the step brings.
 fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Option<FailedTaskLog> {
     let seen = shown(model, screen)?;
-    let planned = seen.plan?.steps.get(unit)?.service()?;
+    let step = seen.plan?.steps.get(unit)?;
+    let planned = step.service()?;
+    // The tasks that a rollback replaces may have the same image.
+    let replaced = step.image().and_then(|image| image.restore()?.from.copy.text.as_ref());
     let began = seen.progress.begun;
     let world = &model.clusters[screen.cluster].world;
     let is_its = |task: &&Task| {
         // A task without an exit code has no container, and so no log.
-        task.failed() && task.exit_code.is_some() && task.image == planned.to.image && task.since >= began
+        task.failed()
+            && task.exit_code.is_some()
+            && task.image == planned.to.image
+            && task.since >= began
+            && replaced.is_none_or(|text| task.rest.as_deref() != Some(text))
     };
     let tasks = world.tasks(planned.id);
     let task = tasks.iter().filter(is_its).min_by_key(|task| task.since)?;

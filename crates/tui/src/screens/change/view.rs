@@ -213,6 +213,9 @@ impl<'a> ChangeView<'a> {
         } else if let Some(ChangeStage::Over { text, .. }) = self.seen.stage {
             self.say(StyleRole::Waiting, &format!("Unfinished: {text}."), lines);
         }
+        if self.seen.is_newer() {
+            self.say(StyleRole::Text, "A newer pinnace made it, and only a newer one can take it over.", lines);
+        }
         self.attention_before_resuming(lines);
         self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], lines);
     }

@@ -80,29 +80,29 @@ impl PlanState {
         is_moved
     }
 
-    /// Moves the cursor over the steps and findings of all groups; returns whether the action was a motion.
+    /// Moves the cursor over the steps, parts and findings of all groups; returns whether the action was a motion.
     pub(crate) fn scroll(&mut self, action: Action, page: usize) -> bool {
-        let Some(at) = motion::moved(action, self.at, self.len(), page) else { return false };
-        let is_stuck = at == self.at;
-        self.at = at;
+        let Some(row) = motion::moved(action, self.row(), self.rows(), page) else { return false };
+        let is_stuck = row == self.row();
+        self.go_to(row);
         match action {
             Action::Top => {
                 while self.turn(false) {}
-                self.at = 0;
+                self.go_to(0);
             }
             Action::Bottom => {
                 while self.turn(true) {}
-                self.at = self.last();
+                self.go_to(self.last());
             }
-            Action::Down | Action::PageDown if is_stuck && self.turn(true) => self.at = 0,
-            Action::Up | Action::PageUp if is_stuck && self.turn(false) => self.at = self.last(),
+            Action::Down | Action::PageDown if is_stuck && self.turn(true) => self.go_to(0),
+            Action::Up | Action::PageUp if is_stuck && self.turn(false) => self.go_to(self.last()),
             _ => {}
         }
         true
     }
 
     fn last(&self) -> usize {
-        self.len().saturating_sub(1)
+        self.rows().saturating_sub(1)
     }
 
     /// Moves to the next or the previous finding; after the last one to the first.
@@ -111,7 +111,7 @@ impl PlanState {
         let here = findings(self);
         let next = if forward { (self.at + 1).max(here.start) } else { self.at.wrapping_sub(1) };
         if here.contains(&next) {
-            self.at = next;
+            self.go_to(self.row_of(next));
             return;
         }
         // The findings of the other groups follow, then those of this one.
@@ -121,7 +121,7 @@ impl PlanState {
             }
             let there = findings(self);
             if !there.is_empty() {
-                self.at = if forward { there.start } else { there.end - 1 };
+                self.go_to(self.row_of(if forward { there.start } else { there.end - 1 }));
                 return;
             }
         }

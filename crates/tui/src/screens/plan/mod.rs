@@ -1,6 +1,7 @@
 //! The plan screen: review, options and apply.
 
 mod groups;
+mod parts;
 pub(crate) mod readiness;
 mod view;
 
@@ -13,8 +14,8 @@ use pinnace_core::finding::{Code, Guess, Severity};
 use pinnace_core::id::ServiceId;
 use pinnace_core::name_list::plural;
 use pinnace_core::plan::{
-    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, SavedPlan,
-    Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan,
+    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget,
+    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan,
 };
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::sanitize::clean;
@@ -66,6 +67,8 @@ pub struct PlanState {
     pub(crate) named: Option<String>,
     /// The index of the chosen step or finding; the findings follow the steps.
     pub at: usize,
+    /// The index of the chosen part of that step; `None` on the step itself.
+    part: Option<usize>,
     /// The indices of the steps that the operator folded or unfolded, contrary to the default.
     pub folded: BTreeSet<usize>,
     /// The queries that the staleness check of a complete plan still needs.
@@ -112,6 +115,7 @@ impl PlanState {
             why: String::new(),
             named: None,
             at: 0,
+            part: None,
             folded: BTreeSet::new(),
             second: BTreeSet::new(),
             others: OtherGroups::default(),
@@ -144,11 +148,11 @@ impl PlanState {
 
     /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared.
     pub fn look(&mut self, one: &ClusterState, now: Time) {
-        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         if self.fresh == Freshness::Incomplete {
-            self.shown = draft;
+            self.shown = self.draft(one, now);
             return self.completed();
         }
+        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         self.second.clone_from(&draft.wants);
         self.fresh = Freshness::of(&self.shown.plan, &draft, &one.world);
     }
@@ -157,7 +161,7 @@ impl PlanState {
     /// acknowledged again; the operator's other choices stay.
     pub fn choose(&mut self, one: &ClusterState, now: Time) {
         let needed_pauses = self.needs_pauses();
-        self.shown = plan(&self.goal, &self.options, &one.world, &one.facts, now);
+        self.shown = self.draft(one, now);
         if self.needs_pauses() && !needed_pauses {
             self.stepping = PauseMode::On;
         }
@@ -169,7 +173,7 @@ impl PlanState {
     /// Plans again on the operator's request; keeps the options, the reason and the cursor.
     pub fn again(&mut self, one: &ClusterState, now: Time) {
         let (options, why) = (self.options.clone(), std::mem::take(&mut self.why));
-        *self = Self { at: self.at, why, ..Self::new(self.cluster, self.goal.clone(), one, now) };
+        *self = Self { at: self.at, part: self.part, why, ..Self::new(self.cluster, self.goal.clone(), one, now) };
         if options != self.options {
             self.options = options;
             self.choose(one, now);
@@ -183,7 +187,13 @@ impl PlanState {
             return;
         }
         self.fresh = Freshness::UpToDate;
-        self.at = self.shown.plan.steps.iter().position(|step| step.action != StepAction::None).unwrap_or(0);
+        if self.chosen_part().is_none() {
+            let steps = &self.shown.plan.steps;
+            let active = steps.iter().position(|step| step.action != StepAction::None);
+            // A plan that only offers parts waits for the choice of one.
+            let offer = steps.iter().position(|step| !step.parts().is_empty()).filter(|_| active.is_none());
+            (self.at, self.part) = (active.or(offer).unwrap_or(0), offer.map(|_| 0));
+        }
         if self.needs_pauses() {
             self.stepping = PauseMode::On;
         }
@@ -225,7 +235,7 @@ impl PlanState {
         (active && is_short) != self.folded.contains(&at)
     }
 
-    /// Returns the number of cursor positions: steps and findings.
+    /// Returns the number of steps and findings.
     pub fn len(&self) -> usize {
         self.shown.plan.steps.len() + self.shown.plan.findings.len()
     }
@@ -257,8 +267,11 @@ impl PlanState {
 /// The time for which a registry's answer shows a new plan that the registry is up.
 const CONFIRMED: Duration = Duration::from_secs(5);
 
-/// Drops the facts about a goal's images that may be out of date, so that they are looked up again.
+/// Drops the facts about a goal's images, secrets and configs that may be out of date, so that they are looked up again.
 pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
+    if matches!(goal, Goal::Back { .. }) {
+        one.facts.forget_secrets();
+    }
     let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
     let mut images: BTreeSet<String> =
         draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
@@ -297,6 +310,9 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::StopFirst,
     Action::Override,
     Action::Newest,
+    Action::WholeDeploy,
+    Action::AllAtOnce,
+    Action::Values,
     Action::SavePlan,
     Action::DetailsPane,
     Action::MoveUnitDown,
@@ -308,6 +324,13 @@ pub(crate) const ACTIONS: &[Action] = &[
 
 /// The keys that lead out of a plan that changes nothing.
 const WAYS_OUT: &[Action] = &[Action::Rollback, Action::Candidates, Action::PickImage];
+
+/// The keys that stay in front of the one that chooses a part.
+const DECISIONS: &[Action] = &[Action::Apply, Action::Acknowledge];
+
+fn replaces_several(screen: &PlanState) -> bool {
+    screen.shown.plan.active().any(|(_, step)| step.effect.restarts > 1)
+}
 
 impl Screen for PlanState {
     fn context(&self) -> KeyContext {
@@ -392,15 +415,25 @@ impl Screen for PlanState {
                 self.each_mut(|plan| plan.stepping = mode);
             }
             Action::Reason => return ActionOutcome::prompt(FooterInputPurpose::Reason),
-            Action::Credentials | Action::StartFirst | Action::StopFirst | Action::Override | Action::Newest => {
+            Action::Credentials
+            | Action::StartFirst
+            | Action::StopFirst
+            | Action::Override
+            | Action::Newest
+            | Action::WholeDeploy
+            | Action::AllAtOnce => {
                 choose(model, self, action);
+            }
+            Action::Values => {
+                let Some(step) = self.step_with_values() else { return ActionOutcome::NotMine };
+                return ActionOutcome::Then(Intent::ShowValues { cluster: self.cluster, step: Box::new(step.clone()) });
             }
             Action::SavePlan => save(self, effects),
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
             Action::MoveUnitDown => self.move_unit(1),
             Action::MoveUnitUp => self.move_unit(-1),
             Action::ToggleFold => {
-                if !self.folded.remove(&self.at) {
+                if !self.toggle_part(model) && !self.folded.remove(&self.at) {
                     self.folded.insert(self.at);
                 }
             }
@@ -419,6 +452,10 @@ impl Screen for PlanState {
     fn label(&self, _: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         let label = match action {
             Action::Copy => "copy commands",
+            Action::ToggleFold if self.chosen_part()?.1.is_taken => "leave out",
+            Action::ToggleFold => "restore",
+            Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
+            Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
             Action::StepMode if self.stepping == PauseMode::On => "no pauses",
             Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
             Action::StartFirst if self.options.replacing == UpdateOrderOption::StartFirst => "own order",
@@ -435,6 +472,11 @@ impl Screen for PlanState {
         let is_idle = || self.each().all(|one| is_blocked(&one.shown.plan) || one.is_left_out());
         match (action, is_possible) {
             (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
+            (Action::ToggleFold, true) if self.chosen_part().is_some() => FooterPlace::Leading(DECISIONS),
+            // With one task to replace, it changes nothing.
+            (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {
+                FooterPlace::Hidden
+            }
             // No image helps a plan that sets the number of replicas.
             (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
                 FooterPlace::Leading(WAYS_OUT)
@@ -521,12 +563,15 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
     let replacing = if plan.options.replacing == order { UpdateOrderOption::AsItIs } else { order };
     let guess = plan.next_guess().map(str::to_owned);
+    let RollbackOptions { whole_deploy, all_at_once, .. } = plan.options.rollback;
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
     plan.each_mut(|plan| {
         let one = &mut model.clusters[plan.cluster];
         match (action, &mut plan.goal) {
             (Action::Credentials, _) => plan.options.sending = sending,
             (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
+            (Action::WholeDeploy, _) => plan.options.rollback.whole_deploy = !whole_deploy,
+            (Action::AllAtOnce, _) => plan.options.rollback.all_at_once = !all_at_once,
             (Action::Override, _) if guess.is_none() => plan.options.allow.clear(),
             (Action::Override, _) => plan.options.allow.extend(guess.clone()),
             (_, Goal::Redeploy { by, .. }) => {
@@ -559,6 +604,7 @@ fn details(screen: &PlanState) -> Option<TextDialog> {
                 format!("member   {}", clean(&step.member)),
                 format!("host     {}", clean(&step.hosts)),
             ];
+            lines.extend(step.parts().iter().map(|part| format!("part     {}: {}", clean(&part.name()), part.fate())));
             lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
             lines.extend(step.edits().iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
             (clean(&step.name), lines)

@@ -8,7 +8,7 @@ use pinnace_core::world::ConnectionState;
 use crate::action::Action;
 use crate::model::Model;
 use crate::model::unavailable::Unavailable;
-use crate::screens::plan::PlanState;
+use crate::screens::plan::{PlanState, parts};
 
 /// Returns the reason why the plan on the screen cannot be applied now; `None` if it can. Of several groups, those without
 /// anything to do are left out.
@@ -67,6 +67,9 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
             if screen.each().all(|one| one.shown.plan.findings.is_empty()) =>
         {
             Err(Unavailable::NothingWrong)
+        }
+        Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold => {
+            parts::check(model, screen, action)
         }
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),

@@ -18,7 +18,7 @@ use pinnace_core::history::describe;
 use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
-use pinnace_core::plan::{ImageStep, Plan, Step, StepAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
 use ratatui::Frame;
@@ -72,7 +72,7 @@ pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16,
     let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let line = list.top + usize::from(cell.1.checked_sub(area.y).filter(|row| *row < area.height)?);
     let is_beside = !(area.x..area.x + area.width).contains(&cell.0);
-    let wanted = list.items.iter().position(|item| item.contains(&line)).filter(|_| !is_beside)?;
+    let wanted = list.items.iter().rposition(|item| item.contains(&line)).filter(|_| !is_beside)?;
     Some((list.chosen, wanted))
 }
 
@@ -82,10 +82,10 @@ pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (u
     let (area, details) = parts(body, model, screen);
     let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
     let is_warning = screen.each().flat_map(|plan| {
-        let plan = &plan.shown.plan;
+        let (rows, plan) = (plan.row_of(plan.shown.plan.steps.len()), &plan.shown.plan);
         let findings = plan.findings.iter().map(|finding| finding.severity == Severity::Warning);
         let none = plan.steps.is_empty() && plan.findings.is_empty();
-        plan.steps.iter().map(|_| false).chain(findings).chain(none.then_some(false))
+        std::iter::repeat_n(false, rows).chain(findings).chain(none.then_some(false))
     });
     let warnings = list.items.iter().enumerate().zip(is_warning).filter_map(|(item, is_it)| is_it.then_some(item));
     let warnings: Vec<(usize, &Range<usize>)> = warnings.collect();
@@ -106,7 +106,7 @@ pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (u
 /// The steps and findings of all groups, laid out in lines.
 struct PlanList {
     lines: Vec<Line<'static>>,
-    /// The lines of each step and finding; a group without any has an empty place.
+    /// The lines of each step, part and finding; those of a step include its parts, and a group without any has an empty place.
     items: Vec<Range<usize>>,
     /// The index of the one under the cursor.
     chosen: usize,
@@ -134,7 +134,7 @@ impl PlanList {
                 lines.push(page.group_line());
             }
             if std::ptr::eq(plan, screen) {
-                chosen = items.len() + plan.at;
+                chosen = items.len() + plan.row();
             }
             items.extend(page.list(&mut lines));
         }
@@ -181,9 +181,9 @@ impl<'a> PlanView<'a> {
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none.
     fn list(&self, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
         let plan = &self.screen.shown.plan;
-        let mut items = vec![lines.len()..lines.len(); self.screen.len().max(1)];
+        let mut items = vec![lines.len()..lines.len(); self.screen.rows().max(1)];
         let findings = |is_wanted: fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]| {
-            for (finding, item) in plan.findings.iter().zip(&mut items[plan.steps.len()..]) {
+            for (finding, item) in plan.findings.iter().zip(&mut items[self.screen.row_of(plan.steps.len())..]) {
                 let from = lines.len();
                 if is_wanted(finding) {
                     lines.extend(finding::lines(finding, self.theme, self.room, ascii(self.model)));
@@ -196,10 +196,19 @@ impl<'a> PlanView<'a> {
         if plan.findings.iter().any(Finding::leads) && !plan.steps.is_empty() {
             lines.push(Line::default());
         }
+        let mut row = 0;
         for (at, step) in plan.steps.iter().enumerate() {
-            let from = lines.len();
-            self.unit(at, step, lines);
-            items[at] = from..lines.len();
+            let (from, parts) = (lines.len(), step.parts().len());
+            lines.push(self.step_line(at, step));
+            self.parts(step.parts(), lines);
+            if step.action != StepAction::None {
+                self.opened(at, step, lines);
+            }
+            items[row] = from..lines.len();
+            for part in 1..=parts {
+                items[row + part] = from + part..from + part + 1;
+            }
+            row += parts + 1;
         }
         if !plan.findings.is_empty() && !plan.steps.is_empty() {
             lines.push(Line::default());
@@ -208,7 +217,7 @@ impl<'a> PlanView<'a> {
         items
     }
 
-    fn unit(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
+    fn step_line(&self, at: usize, step: &Step) -> Line<'static> {
         let role = match step.action {
             StepAction::None => StyleRole::Dim,
             StepAction::Rollback | StepAction::Update => StyleRole::Accent,
@@ -221,11 +230,16 @@ impl<'a> PlanView<'a> {
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
 
         let is_image = step.image().is_some();
-        let Values { from, to } = step.values(image_at);
+        // The other parts of a rollback have rows of their own.
+        let images = |image: &ImageStep| Values { from: image_at(&image.from.image), to: image_at(&image.to.image) };
+        let Values { from, to } = step.image().map_or_else(|| step.values(image_at), images);
         if step.action == StepAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
-            lines.push(pen.line());
-            return;
+            return pen.line();
+        }
+        if step.parts_alone().is_some() {
+            pen.put(StyleRole::Dim, &middle(&format!("image {from} stays"), pen.room()));
+            return pen.line();
         }
         // Red and green are for images: `active` is not bad, and no replicas are not good.
         let (removed, added) =
@@ -246,16 +260,33 @@ impl<'a> PlanView<'a> {
                 pen.put(StyleRole::Dim, arrow.trim_start());
                 let to = middle(&to, pen.room());
                 pen.put(added, &to);
-                lines.push(pen.line());
-                return self.opened(at, step, lines);
+                return pen.line();
             }
             let room = pen.room().saturating_sub(width(&arrow));
             let new = middle(&to, room.saturating_sub(width(&from).min(room / 2)));
             pen.put(removed, &middle(&from, room.saturating_sub(width(&new)))).put(StyleRole::Dim, &arrow);
             pen.put(added, &new);
         }
-        lines.push(pen.line());
-        self.opened(at, step, lines);
+        pen.line()
+    }
+
+    /// Adds a row for each part of a rollback: whether it is taken, what it is, and what becomes of it.
+    fn parts(&self, parts: &[PlannedPart], lines: &mut Vec<Line<'static>>) {
+        let widest = |text: fn(&PlannedPart) -> &str| parts.iter().map(|part| width(text(part))).max().unwrap_or(0);
+        let (words, details) = (widest(|part| &part.word), widest(|part| &part.detail).min(self.room / 3));
+        for part in parts {
+            let (mark, role) = match (&part.obstacle, part.is_taken) {
+                (Some(_), _) => ("[-]", StyleRole::Warning),
+                (None, true) => ("[x]", StyleRole::Text),
+                (None, false) => ("[ ]", StyleRole::Dim),
+            };
+            let detail = clean(&part.detail).replace('→', symbols::arrow(ascii(self.model)));
+            let mut pen = self.pen();
+            pen.gap(6).column(role, mark, 4).column(role, &clean(&part.word), words + 2);
+            pen.column(if part.is_taken { StyleRole::Title } else { role }, &middle(&detail, details + 1), details + 3);
+            pen.put(role, &part.fate());
+            lines.push(pen.line());
+        }
     }
 
     /// Adds the details of a step, if they are listed below it.

@@ -6,7 +6,7 @@ use pinnace_core::change::{Question, StepPhase, StepProgress, TaskLine};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::logs::LogOrigin;
-use pinnace_core::plan::{ImageStep, Plan, Step, StepAction, TaskWords, Values};
+use pinnace_core::plan::{Plan, Step, StepAction, TaskWords, Values};
 use pinnace_core::problem::Problem;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
@@ -148,7 +148,11 @@ impl ChangeView<'_> {
 
         let Values { from, to } = planned.values(image_at);
         let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
-        if planned.image().is_some_and(ImageStep::keeps_image) {
+        if let Some(parts) = planned.parts_alone() {
+            let which = if step.direction == Direction::Forward { "earlier" } else { "replaced" };
+            return middle(&format!("{arrow} the {which} {parts}"), room);
+        }
+        if planned.image().is_some_and(|image| image.keeps_image() && image.restore().is_none()) {
             return middle(&format!("redeploy {to}"), room);
         }
         if from == to {
@@ -161,11 +165,13 @@ impl ChangeView<'_> {
     /// Builds the line of steps: the finished ones with their durations, the current one, and those to come.
     fn steps(&self, planned: Option<&Step>, step: &StepProgress) -> Line<'static> {
         let mut pen = self.pen();
-        pen.gap(7);
         let failed = matches!(step.state, StepState::Failed | StepState::Superseded);
         let back = step.direction == Direction::Back;
+        // With its label, the line of a rollback needs the room of the indentation on a narrow screen.
+        let is_tight = back && self.room < 100;
+        pen.gap(if is_tight { 2 } else { 7 });
         if back {
-            pen.put(StyleRole::Dim, "rolling back:").gap(2);
+            pen.put(StyleRole::Dim, "rolling back:").gap(if is_tight { 1 } else { 2 });
         }
         let steps = step.steps();
         // The image of a rollback ran here before, and another number of replicas has none: there is no verify step.

@@ -113,18 +113,30 @@ impl PlanView<'_> {
             pen.put(role, &text);
         } else {
             self.summary(&mut pen);
+            pen.put(StyleRole::Text, &self.duration());
         }
         pen.line()
     }
 
-    /// Builds the title line: the plan's id, its group, and its staleness.
+    /// Returns the time that the plan takes, to follow other words; empty while it is incomplete, or if it takes no step.
+    fn duration(&self) -> String {
+        let time = self.screen.shown.plan.describe_duration(self.model.config.settings.settle());
+        time.filter(|_| self.screen.fresh != Freshness::Incomplete).map(|time| format!(" · {time}")).unwrap_or_default()
+    }
+
+    /// Builds the title line: the plan's id, its group, its time, and its staleness.
     fn title(&self) -> Line<'static> {
         let plan = &self.screen.shown.plan;
         let (text, role) = self.staleness(self.screen);
         let mut pen = self.pen();
         let id = plan.id.get(..6).unwrap_or(&plan.id);
         pen.gap(1).put(StyleRole::Title, &format!("plan {id}"));
-        pen.put(StyleRole::Title, &format!(" · {} {}", plan.group.kind.as_str(), clean(&plan.group.name))).gap(2);
+        pen.put(StyleRole::Title, &format!(" · {} {}", plan.group.kind.as_str(), clean(&plan.group.name)));
+        let time = self.duration();
+        if width(&time) + 2 + width(&text) <= pen.room() {
+            pen.put(StyleRole::Text, &time);
+        }
+        pen.gap(2);
         pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
         pen.line()
     }
@@ -179,6 +191,7 @@ impl PlanView<'_> {
         if plan.active().next().is_some() {
             let step = match self.screen.stepping {
                 PauseMode::On => Some("pauses after each unit"),
+                PauseMode::Off if plan.active().all(|(_, step)| step.goes_together()) => Some("watched together"),
                 PauseMode::Off if plan.active().count() > 1 => Some("no pauses between units"),
                 PauseMode::Off => None,
             };
@@ -231,7 +244,11 @@ fn choices(screen: &PlanState) -> impl Iterator<Item = &'static str> {
     let first = screen.shown.plan.image_updates().any(|placed| placed.image.starts_first());
     let stops = screen.shown.plan.image_updates().any(|placed| placed.image.stops_first());
     let overrides = !screen.shown.plan.guesses(Guess::Allowed).is_empty();
+    let hurries =
+        screen.shown.plan.image_updates().any(|placed| placed.image.pace.is_some_and(|pace| pace.all_at_once));
     [
+        (hurries, "all at once"),
+        (screen.options.rollback.whole_deploy, "whole deploy"),
         (sends, "sends your credentials"),
         (first, "start-first"),
         (stops, "stop-first"),

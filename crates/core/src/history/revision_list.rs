@@ -1,0 +1,82 @@
+//! The list that an operator chooses a rollback from: the candidates, with a row for each revision of which the engine has a copy.
+
+use std::cmp::Reverse;
+
+use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCandidate, earlier};
+use super::evidence::RunVerdict;
+use super::revisions::{Revision, offered, revisions};
+use super::service_steps::CandidateSource;
+use crate::image::same;
+use crate::registry::Facts;
+use crate::sanitize::clean;
+use crate::swarm::{GroupKey, Service, Task};
+use crate::time::Time;
+use crate::world::World;
+
+/// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
+pub fn revision_list(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    facts: &Facts,
+    now: Time,
+) -> Vec<RollbackCandidate> {
+    let (images, all) = (earlier(world, group, service, facts, now), revisions(world, group, service));
+    if all.is_empty() {
+        return images;
+    }
+    let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|one| one.source == CandidateSource::Registry);
+    let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all)).collect();
+    rows.sort_by_key(|one| (!one.is_now, one.fared.rank(), Reverse(one.last)));
+    rows.extend(tags);
+    rows
+}
+
+/// Returns a row for each revision with an image; the image itself if there is none.
+fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate> {
+    let own: Vec<usize> = (0..all.len()).filter(|at| same(&all[*at].places.image, &image.places.image)).collect();
+    if own.is_empty() {
+        return vec![RollbackCandidate { copy: EngineCopy::Gone, ..image }];
+    }
+    let row = |at: &usize| {
+        let (revision, is_now, is_alone) = (&all[*at], *at == 0, own.len() == 1);
+        let before = all.get(at + 1);
+        let has_other_parts = !is_now && (image.is_now || all[0].has_other_parts(revision));
+        let difference = before.map(|before| clean(&before.describe_change(revision))).unwrap_or_default();
+        let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, has_other_parts });
+        let mut row = RollbackCandidate { is_now, copy, ..image.clone() };
+        // What is known of an image is not known of each template that it ran with.
+        if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
+            row.fared = outcome(revision.verdict, &row, is_alone);
+        }
+        if !is_alone && !is_now {
+            (row.source, row.last) = (revision.source.clone(), revision.last);
+        }
+        row
+    };
+    own.iter().map(row).collect()
+}
+
+/// Returns how a revision fared. The outcome of its image says more, if it agrees and no other revision has a share in it.
+fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> ImageRunOutcome {
+    match (verdict, image.fared) {
+        (_, ImageRunOutcome::Runs) if image.is_now => ImageRunOutcome::Runs,
+        (RunVerdict::Ran, ImageRunOutcome::Ran(_) | ImageRunOutcome::RanThenFailed(_)) | (RunVerdict::NotKnown, _)
+            if is_alone =>
+        {
+            image.fared
+        }
+        (RunVerdict::FailedHere, fared) if is_alone && fared.has_failed() => fared,
+        (RunVerdict::Ran, _) => ImageRunOutcome::Ran(None),
+        (RunVerdict::FailedHere, _) => ImageRunOutcome::Failed,
+        (RunVerdict::NotKnown, _) => ImageRunOutcome::Unknown,
+    }
+}
+
+/// Returns whether a rollback that keeps the image of a service has other parts to offer. It costs little if the template never
+/// changed, so that it can be asked whenever the cursor moves.
+pub fn offers_parts(world: &World, group: &GroupKey, service: &Service) -> bool {
+    let is_other = |task: &Task| task.rest.as_deref().is_some_and(|text| *text != service.template);
+    (service.compared.is_some() || world.tasks(&service.id).iter().any(is_other))
+        && offered(&revisions(world, group, service), service.image()).is_some()
+}

@@ -1,0 +1,122 @@
+//! The window with the values of a rollback's parts.
+//!
+//! The values are in no message and not in the state, so that nothing which records or copies those can have them. The view draws
+//! blanks; only the terminal gets the window drawn once more, with the values.
+
+use pinnace_core::id::ServiceId;
+use pinnace_core::plan::{PlannedPart, Step};
+use pinnace_core::redacted::Redacted;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::PartKey;
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use crate::config::{StyleRole, Theme};
+use crate::model::Model;
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
+use crate::widgets::popup::window;
+use crate::wrap::{end, wrapped};
+
+/// The width of the labels in front of the values, with their indentation, in cells.
+const LABEL: usize = 11;
+
+/// What stands in the place of a value everywhere but on the terminal.
+const BLANK: &str = "(shown on the screen only)";
+
+/// The window, without the values.
+#[derive(Clone, Debug)]
+pub struct ValuesDialog {
+    pub(crate) service: ServiceId,
+    name: String,
+    pub(crate) parts: Vec<PlannedPart>,
+    /// The index of the first part shown.
+    pub(crate) top: usize,
+    /// The end of the reading, with the reason if it failed; `None` until then.
+    pub(crate) read: Option<Result<(), String>>,
+}
+
+/// The values of one part of a service; each is `None` if that revision lacks the part.
+#[derive(Clone, Debug)]
+pub struct ShownValues {
+    pub service: ServiceId,
+    pub key: PartKey,
+    pub now: Option<Redacted>,
+    pub earlier: Option<Redacted>,
+}
+
+impl ValuesDialog {
+    /// Makes the window for the parts of a step besides its image; `None` for a step that is not about a service's image.
+    pub(crate) fn of(step: &Step) -> Option<Self> {
+        let parts = step.parts().iter().filter(|part| !part.is_image()).cloned().collect();
+        Some(Self { service: step.image()?.service.clone(), name: clean(&step.name), parts, top: 0, read: None })
+    }
+}
+
+/// Draws the window. Its size does not depend on the values, so that a recording does not tell their length.
+pub(crate) fn view(
+    frame: &mut Frame<'_>,
+    area: Rect,
+    (model, theme): (&Model, &Theme),
+    dialog: &ValuesDialog,
+    values: &[ShownValues],
+) {
+    let title = end(&format!("values of {}", dialog.name), usize::from(area.width).saturating_sub(6));
+    let inner = window(frame, area, model, theme, &title, (usize::MAX, usize::MAX));
+    let (room, height) = (usize::from(inner.width), usize::from(inner.height));
+    let note = match &dialog.read {
+        None => Some((StyleRole::Waiting, "reading them from the engine …".to_owned())),
+        Some(Err(why)) => Some((StyleRole::Failing, clean(why))),
+        Some(Ok(())) => None,
+    };
+    if let Some((role, text)) = note {
+        for (row, piece) in wrapped(&text, room).iter().enumerate() {
+            draw(frame, inner, row, &plain_line(theme, room, 0, role, piece));
+        }
+        return;
+    }
+    // The first part fits as a whole, above the line that counts the others.
+    let most = (height.saturating_sub(3) / 2).max(1);
+    let (mut lines, mut shown) = (Vec::new(), 0);
+    for (at, part) in dialog.parts.iter().enumerate().skip(dialog.top) {
+        let mut pen = LineBuilder::new(theme, room);
+        let name = clean(format!("{} {}", part.word, part.detail).trim_end());
+        pen.put(StyleRole::Title, &name).put(StyleRole::Dim, &format!(" · {}", part.fate()));
+        let mut own = vec![pen.line()];
+        let known = values.iter().find(|one| one.service == dialog.service && one.key == part.key);
+        for (label, value) in [("now", known.map(|one| &one.now)), ("earlier", known.map(|one| &one.earlier))] {
+            let (role, text) = match value {
+                None => (StyleRole::Dim, BLANK),
+                Some(None) => (StyleRole::Dim, "(not set)"),
+                Some(Some(value)) => (StyleRole::Text, value.reveal()),
+            };
+            for (row, piece) in pieces(text, room.saturating_sub(LABEL), most).iter().enumerate() {
+                let mut pen = LineBuilder::new(theme, room);
+                pen.gap(2).column(StyleRole::Dim, if row == 0 { label } else { "" }, LABEL - 2).put(role, piece);
+                own.push(pen.line());
+            }
+        }
+        if at > dialog.top && lines.len() + own.len() >= height {
+            break;
+        }
+        lines.extend(own);
+        shown += 1;
+    }
+    if shown < dialog.parts.len() {
+        let text = format!("parts {} to {} of {}", dialog.top + 1, dialog.top + shown, dialog.parts.len());
+        lines.push(plain_line(theme, room, 0, StyleRole::Key, &text));
+    }
+    for (row, line) in lines.iter().enumerate() {
+        draw(frame, inner, row, line);
+    }
+}
+
+/// Wraps a value into `most` lines; the last one says so if there are more.
+fn pieces(text: &str, cells: usize, most: usize) -> Vec<String> {
+    let mut pieces = wrapped(text, cells);
+    if pieces.len() > most {
+        let more = pieces.len() - most + 1;
+        pieces.truncate(most - 1);
+        pieces.push(format!("… {more} more lines, which a larger terminal shows"));
+    }
+    pieces
+}

@@ -1,0 +1,108 @@
+//! The parts of a rollback on the plan screen: their rows below the steps, and the operator's choices about them.
+
+use pinnace_core::finding::Code;
+use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlanDraft, PlannedPart, Step, plan};
+use pinnace_core::time::Time;
+
+use crate::action::Action;
+use crate::model::Model;
+use crate::model::clusters::ClusterState;
+use crate::model::unavailable::Unavailable;
+use crate::screens::plan::PlanState;
+
+/// Returns the name by which a choice means one part of one service.
+fn choice_name(step: &Step, part: &PlannedPart) -> String {
+    format!("{}:{}", step.name, part.name())
+}
+
+impl PlanState {
+    /// Returns the part under the cursor, with its step.
+    pub(super) fn chosen_part(&self) -> Option<(&Step, &PlannedPart)> {
+        let step = self.shown.plan.steps.get(self.at)?;
+        Some((step, step.parts().get(self.part?)?))
+    }
+
+    /// Returns the row of a step or a finding, counting the parts of the steps above it.
+    pub(super) fn row_of(&self, at: usize) -> usize {
+        at + self.shown.plan.steps.iter().take(at).map(|step| step.parts().len()).sum::<usize>()
+    }
+
+    /// Returns the number of rows that the cursor can stand on: steps, their parts, and findings.
+    pub(super) fn rows(&self) -> usize {
+        self.row_of(self.len())
+    }
+
+    /// Returns the row under the cursor.
+    pub(super) fn row(&self) -> usize {
+        self.row_of(self.at) + self.chosen_part().and(self.part).map_or(0, |part| part + 1)
+    }
+
+    /// Moves the cursor to a row.
+    pub(super) fn go_to(&mut self, mut row: usize) {
+        for (at, step) in self.shown.plan.steps.iter().enumerate() {
+            if row <= step.parts().len() {
+                (self.at, self.part) = (at, row.checked_sub(1));
+                return;
+            }
+            row -= step.parts().len() + 1;
+        }
+        (self.at, self.part) = (self.shown.plan.steps.len() + row, None);
+    }
+
+    /// Takes the part under the cursor or leaves it out, and plans again; returns false if the cursor is on no part.
+    pub(super) fn toggle_part(&mut self, model: &Model) -> bool {
+        let Some((step, part)) = self.chosen_part() else { return false };
+        let choice = PartChoice { name: choice_name(step, part), is_taken: !part.is_taken };
+        let choices = &mut self.options.rollback.parts;
+        choices.retain(|earlier| earlier.name != choice.name);
+        choices.push(choice);
+        self.choose(&model.clusters[self.cluster], model.now);
+        true
+    }
+
+    /// Plans with the operator's options. Choices of parts that the plan no longer has are dropped: they would be errors, and no
+    /// row is left to take them back on.
+    pub(super) fn draft(&mut self, one: &ClusterState, now: Time) -> PlanDraft {
+        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
+        let has = |name: &str, step: &Step| step.parts().iter().any(|part| choice_name(step, part) == name);
+        let choices = &mut self.options.rollback.parts;
+        let before = choices.len();
+        choices.retain(|choice| !draft.wants.is_empty() || draft.plan.steps.iter().any(|step| has(&choice.name, step)));
+        if choices.len() == before { draft } else { plan(&self.goal, &self.options, &one.world, &one.facts, now) }
+    }
+
+    /// Returns the step whose values are shown: the one under the cursor, else the first that has any.
+    pub(super) fn step_with_values(&self) -> Option<&Step> {
+        let steps = &self.shown.plan.steps;
+        steps.get(self.at).into_iter().chain(steps).find(|step| step.parts().iter().any(|part| !part.is_image()))
+    }
+
+    /// Returns whether the plan rolls a service back whose tasks may be replaced together.
+    fn can_hurry(&self, model: &Model) -> bool {
+        let world = &model.clusters[self.cluster].world;
+        let choice = PaceChoice { all_at_once: true, start_first: None };
+        let paced = self.shown.plan.image_updates().filter(|placed| placed.image.pace.is_some());
+        let mut services = paced.filter_map(|placed| world.services.get(&placed.image.service));
+        services.any(|service| Pace::of(service, world.tasks(&service.id), choice).is_some_and(|pace| pace.all_at_once))
+    }
+}
+
+/// Checks whether an action on the parts or the options of a rollback is possible.
+pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
+    let options = &screen.options.rollback;
+    let names_others = |one: &PlanState| one.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));
+    let why = match (action, screen.chosen_part()) {
+        (Action::WholeDeploy, _) if !options.whole_deploy && !screen.each().any(names_others) => {
+            "this plan leaves out no service of the same deploy".to_owned()
+        }
+        (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|one| one.can_hurry(model)) => {
+            "it is only for a rollback, and never for a database".to_owned()
+        }
+        (Action::Values, _) if screen.step_with_values().is_none() => {
+            "this plan restores nothing but images".to_owned()
+        }
+        (Action::ToggleFold, Some((_, part))) if part.obstacle.is_some() => format!("it {}", part.fate()),
+        _ => return Ok(()),
+    };
+    Err(Unavailable::Obstacle(why))
+}

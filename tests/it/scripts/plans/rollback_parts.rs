@@ -1,0 +1,278 @@
+//! The parts of a rollback as verbs and screens show them, and as an operator chooses among them.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+use swarm_sim::ConfigOrSecret;
+
+use crate::scripts::keys::Desk;
+use crate::scripts::rollouts::{desk_at, meddle};
+use crate::scripts::*;
+
+const SIZES: [(u16, u16); 2] = [(80, 24), (120, 40)];
+const BROKEN: &str = "SIM_BEHAVIOUR=exit:1";
+
+/// Returns a swarm with a stack whose services `site_web` and `site_api` have run `app:1.0.0` for long enough to prove it.
+fn site() -> (Swarm, Operator) {
+    let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
+    text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
+    text.extend(["1.0.0", "1.1.0", "1.2.0"].map(|tag| format!("[[image]]\nref = '{HUB}/app:{tag}'\n")));
+    text.extend(["web", "api"].map(|name| {
+        format!(
+            "[[service]]\nname = 'site_{name}'\nimage = '{HUB}/app:1.0.0'\npinned = true\nreplicas = 3\n\
+             labels = {{ 'com.docker.stack.namespace' = 'site' }}\n\
+             [service.spec.TaskTemplate.ContainerSpec]\nEnv = ['MODE=first-value']\n\
+             [service.spec.UpdateConfig]\nParallelism = 0\nFailureAction = 'continue'\n"
+        )
+    }));
+    let swarm = Swarm::of(&text);
+    let operator = swarm.at("node-1");
+    (swarm, operator)
+}
+
+/// Deploys as another client does, and lets some seconds pass.
+async fn deploy(swarm: &Swarm, service: &str, tag: &str, environment: &[&str], seconds: u64) {
+    let image = swarm.image(&format!("app:{tag}")).1;
+    meddle(swarm, service, |spec| {
+        let container = &mut spec["TaskTemplate"]["ContainerSpec"];
+        (container["Image"], container["Env"]) = (json!(image), json!(environment));
+    });
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// Returns the site after a deploy of this tag and two variables, one of which makes `site_web` crash.
+async fn broken(tag: &str) -> (Swarm, Operator) {
+    let (swarm, operator) = site();
+    deploy(&swarm, "site_web", tag, &["MODE=second-value", BROKEN], 12).await;
+    (swarm, operator)
+}
+
+/// Returns whether a line has all these words, whatever the blanks between them.
+fn has_row(text: &str, words: &str) -> bool {
+    text.lines().any(|line| line.split_whitespace().collect::<Vec<_>>().join(" ").contains(words))
+}
+
+async fn row(desk: &mut Desk, words: &str) {
+    desk.wait(words, 90, |text| has_row(text, words)).await;
+    println!("{}", desk.text());
+}
+
+async fn desk_on(operator: &Operator, size: (u16, u16), filter: &str) -> Desk {
+    let mut desk = Desk::open(operator, size);
+    desk_at(&mut desk, filter).await;
+    desk
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_printed_plan_has_its_time_and_a_line_for_each_part() {
+    let (swarm, operator) = broken("1.0.0").await;
+    let plan = async |flags: &[&str]| operator.run(&[&["rollback", "site_web", "--dry-run"], flags].concat()).await;
+    let out = plan(&["--settle", "0"]).await.exit(0).out;
+    println!("{out}");
+    assert!(has_row(&out, "environment MODE restored (--without environment.MODE)"), "{out}");
+    assert!(has_row(&out, "restores environment MODE, SIM_BEHAVIOUR") && !out.contains("-value"), "{out}");
+    let time = |out: &str| out.lines().next().unwrap().split_once(" · about ").unwrap().1.to_owned();
+    assert_ne!(time(&out), time(&plan(&["--settle", "600"]).await.out));
+
+    let flags = ["--without", "environment.MODE", "--with", "all"];
+    let out = plan(&flags).await.exit(0).out;
+    assert!(has_row(&out, "environment MODE stays (--with environment.MODE)"), "{out}");
+    assert!(plan(&["--with", "nosuch"]).await.exit(1).out.contains("choose among: environment.MODE"));
+    plan(&["--image-only", "--with", "all"]).await.exit(2);
+    operator.run(&[&["rollback", "site_web", "--ack", "--settle", "0"], &flags[..]].concat()).await.exit(0);
+    let spec = swarm.spec("site_web").await;
+    assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
+    let out = operator.run(&["history", "site"]).await.out;
+    assert!(out.contains("web: rollback to the earlier environment SIM_BEHAVIOUR"), "{out}");
+    assert!(has_row(&out, "done site_web restores environment SIM_BEHAVIOUR"), "{out}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_image_alone_leaves_the_other_parts_and_says_so() {
+    let (_swarm, operator) = broken("1.1.0").await;
+    let out = operator.run(&["rollback", "site_web", "--dry-run", "--image-only"]).await.out;
+    assert!(has_row(&out, "image 1.1.0 → 1.0.0 restored") && has_row(&out, "environment MODE stays"), "{out}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_history_lists_revisions_by_ids_that_a_rollback_takes() {
+    let (swarm, operator) = broken("1.0.0").await;
+    let history = operator.run(&["history", "site_web", "--json"]).await.exit(0).json();
+    assert_eq!(history["candidates"].as_array().unwrap().iter().filter(|one| one["now"] == true).count(), 1);
+    let [present, good] = history["revisions"].as_array().unwrap().as_slice() else { panic!("{history:#}") };
+    assert_eq!([&present["result"], &good["result"]], ["failed", "ran"]);
+    assert_eq!(present["difference"], "environment MODE, SIM_BEHAVIOUR");
+    let (id, out) = (good["id"].as_str().unwrap(), operator.run(&["history", "site_web"]).await.out);
+    println!("{out}");
+    assert!(out.contains(id) && !out.contains("-value"), "{out}");
+    operator.run(&["rollback", "site_web", "--to", id, "--settle", "0"]).await.exit(0);
+    assert!(swarm.spec("site_web").await.contains("first-value"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_without_a_copy_is_listed_as_such_and_can_be_restored() {
+    let (swarm, operator) = site();
+    operator.run(&["apply", "site", "--pin", &format!("web={HUB}/app:1.1.0"), "--ack", "--settle", "0"]).await.exit(0);
+    for round in 0..6 {
+        deploy(&swarm, "site_web", "1.1.0", &[&format!("MODE={round}")], 60).await;
+    }
+    let out = operator.run(&["history", "site_web"]).await.out;
+    assert!(out.lines().any(|line| line.contains("app:1.0.0") && line.ends_with("no copy left: image only")), "{out}");
+    operator.run(&["rollback", "site_web", "--to", "1.0.0", "--ack", "--settle", "0"]).await.exit(0);
+    let spec = swarm.spec("site_web").await;
+    assert!(spec.contains("app:1.0.0") && spec.contains("MODE=5"), "{spec}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_list_plans_the_revision_under_the_cursor() {
+    for size in SIZES {
+        let (_swarm, operator) = broken("1.0.0").await;
+        let mut desk = desk_on(&operator, size, "site_web").await;
+        desk.press("B");
+        row(&mut desk, "failed available environment MODE").await;
+        desk.press("enter");
+        row(&mut desk, "[x] environment SIM_BEHAVIOUR restored").await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_footer_names_the_parts_and_space_leaves_one_out() {
+    for size in SIZES {
+        let (swarm, operator) = broken("1.0.0").await;
+        let mut desk = desk_on(&operator, size, "site_web").await;
+        desk.wait("the target", 10, |text| text.contains("R undo MODE") && text.contains("s ago)")).await;
+        println!("{}", desk.text());
+        desk.press("R");
+        row(&mut desk, "plan is up to date").await;
+        assert!(has_row(&desk.text(), "stack site · about") && has_row(&desk.text(), "[x] environment MODE restored"));
+        desk.press("down");
+        row(&mut desk, "space leave out").await;
+        desk.press("space space space");
+        row(&mut desk, "[ ] environment MODE stays").await;
+        desk.press("w a");
+        row(&mut desk, "Done.").await;
+        assert!(has_row(&desk.text(), "the earlier environment") && !desk.text().contains("redeploy"));
+        let spec = swarm.spec("site_web").await;
+        assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_footer_names_the_image_too() {
+    let (_swarm, operator) = broken("1.1.0").await;
+    for (size, label) in [(SIZES[0], "R undo image, MODE"), ((200, 40), "1.0.0, undo MODE, SIM_BEHAVIOUR (")] {
+        row(&mut desk_on(&operator, size, "site_web").await, label).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_healthy_service_is_offered_its_parts_unselected() {
+    let (swarm, operator) = site();
+    deploy(&swarm, "site_web", "1.0.0", &["MODE=second-value"], 400).await;
+    let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
+    row(&mut desk, "R choose what to undo").await;
+    desk.press("R");
+    row(&mut desk, "[ ] environment MODE stays").await;
+    desk.press("v");
+    row(&mut desk, "earlier (shown on the screen only)").await;
+    assert!(!format!("{:?}", desk.state()).contains("-value"));
+    desk.press("esc space");
+    row(&mut desk, "[x] environment MODE restored").await;
+    desk.press("a");
+    row(&mut desk, "Done.").await;
+    assert!(swarm.spec("site_web").await.contains("first-value"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
+    let (swarm, operator) = broken("1.0.0").await;
+    deploy(&swarm, "site_api", "1.0.0", &["MODE=second-value"], 8).await;
+    let flags = ["rollback", "site", "--dry-run", "--whole-deploy", "--all-at-once", "--json"];
+    let units = operator.run(&flags).await.exit(0).json()["units"].take();
+    assert!(units.as_array().unwrap().len() == 2 && units.to_string().contains("all_at_once"), "{units:#}");
+
+    let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
+    desk.press("up R");
+    row(&mut desk, "A whole deploy").await;
+    // A choice in a service that leaves the plan again must not block it.
+    desk.press("A");
+    row(&mut desk, "2 services").await;
+    for down in ["g g down", "g g down down down down"] {
+        desk.press(&format!("{down} space"));
+    }
+    desk.press("A");
+    row(&mut desk, "1 service ·").await;
+    assert!(!desk.text().contains("no such part"));
+
+    desk.press("esc R");
+    row(&mut desk, "A whole deploy").await;
+    desk.press("A F");
+    row(&mut desk, "watched together · all at once").await;
+    desk.press("a");
+    row(&mut desk, "Done.").await;
+    assert!(swarm.specs(&["site_web", "site_api"]).await.iter().all(|spec| spec.contains("first-value")));
+}
+
+/// Runs a verb that is killed after its first update of a service; returns the id of its change.
+async fn killed(swarm: &Swarm, args: &[&str]) -> String {
+    let kill = |call: &Call, when| if call.service().is_some() && when == When::After { Act::Kill } else { Act::Pass };
+    assert_eq!(swarm.behind("node-1", kill).run(args).await.code, None);
+    let history = swarm.at("node-2").run(&["history", "--json"]).await.json();
+    history["changes"][0]["id"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_choices_of_an_unfinished_rollback_name_its_parts() {
+    let (swarm, operator) = broken("1.0.0").await;
+    let change = killed(&swarm, &["rollback", "site_web", "--settle", "0"]).await;
+    let out = operator.run(&["resume", &change]).await.exit(3).out;
+    for words in ["to the earlier environment MODE", "to the replaced environment MODE, SIM_BEHAVIOUR (was failing)"] {
+        assert!(out.contains(words) && !out.contains("restart"), "{out}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_step_of_an_unknown_kind_is_shown_and_never_taken_over() {
+    let (swarm, operator) = broken("1.0.0").await;
+    let change = killed(&swarm, &["rollback", "site_web", "--settle", "0"]).await;
+    let configs: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/configs", &[]).await.1).unwrap();
+    let data = |spec: &Value| serde_json::from_slice::<Value>(&STANDARD.decode(spec["Data"].as_str()?).ok()?).ok();
+    let specs = configs.into_iter().map(|mut config| config["Spec"].take());
+    let mut records = specs.filter_map(|spec| Some((data(&spec)?, spec)));
+    let (mut record, mut spec) =
+        records.find(|(data, _)| data["plan"].is_object() && data["change"] == *change).unwrap();
+    record["plan"]["units"][0]["kind"] = json!("gate");
+    spec["Data"] = json!(STANDARD.encode(record.to_string()));
+    swarm.sim.with(|world| {
+        world.remove_config(ConfigOrSecret::Configs, spec["Name"].as_str().unwrap()).unwrap();
+        world.create_config(ConfigOrSecret::Configs, &spec).unwrap();
+    });
+    for choice in [&[][..], &["--continue"], &["--keep"]] {
+        let said = operator.run(&[&["resume", &change], choice].concat()).await;
+        assert!(said.out.contains("gate → needs a newer pinnace") && said.err.contains("newer"), "{said:?}");
+        assert!(said.code != Some(0) && !said.out.contains("--continue"), "{said:?}");
+    }
+    let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
+    row(&mut desk, "open the change").await;
+    desk.press("R");
+    row(&mut desk, "A newer pinnace made it").await;
+    for key in ["C", "R", "K"] {
+        desk.press(key);
+        row(&mut desk, "a newer pinnace made this change").await;
+    }
+    assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
+    let (_swarm, operator) = broken("1.0.0").await;
+    let mut desk = Desk::configured(&operator.given, SIZES[0], "settle_seconds = 30\n");
+    desk_at(&mut desk, "site_api").await;
+    desk.press("d");
+    row(&mut desk, "plan is up to date").await;
+    desk.press("a");
+    row(&mut desk, "◐ converge").await;
+    desk.press("R");
+    let is_whole = |line: &str| line.contains("rolling back:") && line.contains("◐ settle 00:0") && !line.contains('…');
+    desk.wait("the last phase", 90, |text| text.lines().any(is_whole)).await;
+}
