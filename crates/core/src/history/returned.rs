@@ -167,7 +167,7 @@ impl<'a> RollbackStep<'a> {
             let order = labels.orders().into_iter().rfind(|one| one.order == OperatorCommand::RollBack.label());
             order.map_or((String::new(), slot.written, String::new()), |one| (one.by, Some(one.at), String::new()))
         } else {
-            (labels.by.clone(), labels.at.or(slot.created), labels.why.clone())
+            (labels.by.clone(), slot.created.or(labels.at), labels.why.clone())
         };
         RollbackDecision { change: slot.change.clone(), by, at, why }
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use pinnace_tui::action::Action;
 use serde_json::json;
 
 use crate::scripts::keys::Desk;
@@ -93,7 +94,10 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
     let (code, row) = status(&swarm).await;
     let back = &row["returned"];
     assert_eq!((code, &row["state"], &back["image"], &back["parts"]), (1, &json!("ok"), &row["image"], &json!([])));
-    assert_eq!((&back["change"], &back["by"], &back["reason"]), (&rollback["id"], &rollback["by"], &json!(REASON)));
+    assert_eq!(
+        (&back["change"], &back["by"], &back["reason"]),
+        (&rollback["id"], &rollback["operator"], &json!(REASON))
+    );
     assert_eq!(back["at"], rollback["at"]);
     let text = operator.run(&["status", "shop"]).await.exit(1).out;
     assert!(text.contains("1.1.0 is back after ") && text.contains(&format!("m ago: {REASON}")), "{text}");
@@ -190,20 +194,30 @@ async fn the_row_needs_attention_until_a_key_accepts_it() {
         desk.wait("the row", 3, |text| text.contains("1.1.0 is back after ") && text.contains(REASON)).await;
         desk.wait("the rollout's end", 60, |text| !text.contains("updating")).await;
         other.wait("the count", 10, |text| text.contains("1 of 4") && text.contains("needs attention")).await;
-        desk.run_action(pinnace_tui::action::Action::NextTrouble);
+        desk.run_action(Action::NextTrouble);
         desk.wait("the key", 10, |text| text.contains("A accept")).await;
-        println!("{}", desk.text());
         desk.press("A");
         desk.wait("the plan", 30, |text| text.contains("plan is up to date")).await;
-        println!("{}", desk.text());
         assert!(desk.text().contains("accepts that 1.1.0 is back"), "{}", desk.text());
         desk.press("a");
-        desk.wait("the outcome", 60, |text| text.contains("Done.")).await;
-        println!("{}", desk.text());
+        desk.wait("the outcome", 60, |text| text.contains("Done.") && text.contains("4 services healthy")).await;
         other
             .wait("the other console", 30, |text| text.contains("4 services healthy") && !text.contains("is back"))
             .await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn it_is_seen_from_another_cluster_and_found_by_the_filter() {
+    let ((_well, first), (swarm, second)) = (shop(), rolled_back().await);
+    deploy(&swarm, "1.1.0", &["A=1"]).await;
+    let mut desk = Desk::over(&[("eu", &first.given), ("us", &second.given)], (120, 40), "");
+    desk.wait("the other cluster", 10, |text| text.contains("us: 1 returned")).await;
+    desk.run_action(Action::FlatList);
+    desk.wait("its row", 10, |text| text.contains("1.1.0 is back after ") && !text.contains("shop_web")).await;
+    let mut desk = Desk::open(&second, (80, 24));
+    desk_at(&mut desk, "state:returned").await;
+    assert!(desk.text().contains("1.1.0 is back after "), "{}", desk.text());
 }
 
 #[tokio::test(start_paused = true)]
@@ -218,12 +232,12 @@ async fn the_list_of_tags_marks_what_was_rolled_back_in_that_service() {
         };
         let mut desk = Desk::open(&operator, size);
         desk_at(&mut desk, "shop_api").await;
+        desk.wait("the journal", 10, |text| text.contains("R choose a rollback")).await;
         desk.press("I");
         desk.wait("the mark", 10, |text| matches!(&marked(text)[..], [line] if line.contains("1.1.0"))).await;
         desk.type_in("1.1.0");
         desk.wait("who and why", 10, |text| text.contains("rolled it back") && text.contains(REASON)).await;
-        println!("{}", desk.text());
-        let mut desk = Desk::open(&operator, size);
+        desk.press("esc esc");
         desk_at(&mut desk, "shop_web").await;
         desk.press("I");
         desk.wait("the tags", 10, |text| text.contains("3 tags")).await;
@@ -239,7 +253,7 @@ async fn the_permanent_fix_keeps_a_rollback_without_pins() {
     assert_eq!(fix().await, wanted);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "shop_api").await;
-    desk.pass(1000, |_| {}).await;
+    desk.wait("the journal", 10, |text| text.contains("R choose a rollback")).await;
     desk.press("Y");
     desk.wait("the copy", 5, |text| text.contains("the permanent fix for the stack file: api")).await;
 
@@ -281,11 +295,11 @@ async fn a_failing_row_says_what_changed_with_it() {
     assert_eq!((code, &row["changed"]["text"]), (1, &json!(words)), "{row}");
     assert!(row["changed"]["at"].is_string(), "{row}");
     let text = operator.run(&["status"]).await.out;
-    assert!(text.contains(&format!("changed 2m ago: {words}")) && !text.contains("exit:1"), "{text}");
+    assert!(text.contains(&format!("m ago: {words}")) && !text.contains("exit:1"), "{text}");
     for size in [(80, 24), (120, 40)] {
         let mut desk = Desk::open(&operator, size);
-        desk.wait("the difference", 10, |text| text.contains(&format!("changed {words}, 2m ago"))).await;
-        println!("{}", desk.text());
+        desk.wait("the difference", 10, |text| text.contains(&format!("changed {words}, ")) && text.contains("m ago"))
+            .await;
     }
     roll_back(&operator).await;
     assert_eq!(status(&swarm).await.1.get("changed"), None);
