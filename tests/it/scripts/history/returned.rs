@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use pinnace_core::time::Time;
 use pinnace_tui::action::Action;
 use serde_json::json;
 
@@ -98,7 +99,11 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
         (&back["change"], &back["by"], &back["reason"]),
         (&rollback["id"], &rollback["operator"], &json!(REASON))
     );
-    assert_eq!(back["at"], rollback["at"]);
+    // Times are given by the reader's clock, and each operator of a script has another one.
+    let own = operator.run(&["status", "shop", "--json"]).await.json();
+    let [one, other] =
+        [&own["services"][0]["returned"], &rollback].map(|it| Time::parse(it["at"].as_str().unwrap()).unwrap());
+    assert!(one.since(other) + other.since(one) < Duration::from_secs(5), "{own}");
     let text = operator.run(&["status", "shop"]).await.exit(1).out;
     assert!(text.contains("1.1.0 is back after ") && text.contains(&format!("m ago: {REASON}")), "{text}");
     operator.run(&["status", "admin"]).await.exit(0);
