@@ -5,6 +5,7 @@ mod drains;
 mod failures;
 mod plan_options;
 mod plans;
-pub(crate) mod rollback;
+pub(crate) mod revisions;
+mod rollback;
 mod scaling;
 mod without_registry;

@@ -12,6 +12,7 @@ mod safety;
 mod findings;
 mod keys;
 mod random;
+mod revisions;
 mod rollouts;
 
 use std::collections::BTreeMap;

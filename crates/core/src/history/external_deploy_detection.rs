@@ -158,7 +158,7 @@ mod tests {
         let read = sightings(&serde_json::from_str(&text).unwrap());
         assert_eq!(read, [ExternalDeploy { record: "id1".into(), ..found[0].clone() }]);
         let mut newer: ChangeRecord = serde_json::from_str(&text).unwrap();
-        newer.v = 3;
+        newer.v = 4;
         assert!(sightings(&newer).is_empty());
     }
 

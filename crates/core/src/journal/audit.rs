@@ -487,14 +487,14 @@ mod tests {
     fn what_contradicts_other_entries_is_removed() {
         use ChangeState::Done;
         let good = [slot(1, Done), record(1), slot(2, Done), record(2)];
-        let newer = slot_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "3".into())));
+        let newer = slot_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "4".into())));
         for (entry, word) in [
             (slot_with(3, Done, BTreeMap::clear), "remove"),
             (slot_with(3, Done, |labels| drop(labels.insert(LABEL_GROUP.into(), "0".into()))), "remove"),
             (slot_with(3, Done, |labels| drop(labels.insert("pinnace.text".into(), "stack/other".into()))), "remove"),
             (slot_with(3, Done, |labels| drop(labels.insert("pinnace.change".into(), change(2)))), "remove"),
             (newer, "keep"),
-            (stored(&"x".into(), br#"{"v":3}"#), "keep"),
+            (stored(&"x".into(), br#"{"v":4}"#), "keep"),
             (stored(&"x".into(), "[".repeat(500).as_bytes()), "remove"),
             (stored(&"x".into(), &vec![b'x'; 900_000]), "remove"),
             (record(9), "remove"),
@@ -513,7 +513,7 @@ mod tests {
     #[test]
     fn records_of_a_newer_pinnace_stay_also_in_the_format_of_this_one() {
         use ChangeState::{Done, Running};
-        let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "3".into())));
+        let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "4".into())));
         let bad = stored(&change(4).as_str().into(), b"not json");
         let all =
             [slot(1, Done), record(1), newer(2, Done), record(2), newer(3, Done), record(3), newer(4, Running), bad];

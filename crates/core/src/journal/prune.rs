@@ -244,6 +244,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::journal::VERSION;
     use crate::swarm::GroupKey;
 
     /// The objects of one group: each change has a slot, a record of a given size and a log of 100 bytes.
@@ -349,7 +350,7 @@ mod tests {
     #[test]
     fn what_a_newer_pinnace_wrote_stays() {
         let mut shelf = StoreSample::new("stack/shop");
-        (1..=60).for_each(|seq| shelf.change(seq, "failed", "U", if seq == 4 { 3 } else { 1 }, 1000));
+        (1..=60).for_each(|seq| shelf.change(seq, "failed", "U", if seq == 4 { VERSION + 1 } else { 1 }, 1000));
         assert_eq!(shelf.gone().0, [1, 2, 3, 5, 6, 7, 8, 9, 10, 11]);
         let mut unread = StoreSample::new("stack/shop");
         (1..=60).for_each(|seq| unread.change(seq, "failed", "U", 1, 1000));
@@ -383,7 +384,7 @@ mod tests {
         shelf.record(&"first".into(), "pin", 0, 1, 10, &[]);
         assert_eq!(shelf.gone(), (vec![], vec![]), "its claim may still be made");
         (1..=3).for_each(|seq| shelf.change(seq, "done", "d", 1, 10));
-        for (change, parent, v) in [("late", 2, 1), ("next", 3, 1), ("ahead", 4, 1), ("newer", 1, 3)] {
+        for (change, parent, v) in [("late", 2, 1), ("next", 3, 1), ("ahead", 4, 1), ("newer", 1, VERSION + 1)] {
             shelf.record(&change.into(), "pin", parent, v, 10, &[]);
         }
         shelf.put(&format!("{LOG}lost.o"), &BTreeMap::new(), 10, b"{}");

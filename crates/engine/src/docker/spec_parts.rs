@@ -192,7 +192,7 @@ mod tests {
         let parts = of_template(&template(
             &json!({"Env": ["A=1"], "Args": ["-v"], "Secrets": [{"SecretID": "x", "File": {"Name": "pw"}}]}),
         ));
-        assert_eq!(json!(PartsHash::of(&parts)), "HASH");
+        assert_eq!(json!(PartsHash::of(&parts)), "59853283c3cee8538a1f33b220b69a27");
     }
 
     #[test]

@@ -1,0 +1,238 @@
+//! Which parts a rollback restores, and where it finds them.
+
+use super::*;
+
+type Edit = fn(&Swarm, &mut Value);
+
+/// Deploys that break a service, each with the words for what it changed.
+const BAD: [(&str, Edit); 7] = [
+    ("SIM_BEHAVIOUR", |_, spec| crash(spec)),
+    ("PASSWORD", |_, spec| {
+        set_variable(spec, "PASSWORD", &format!("new-{MARKER}"));
+        crash(spec);
+    }),
+    ("1.1.0 → 1.0.0", |swarm, spec| {
+        container(spec)["Image"] = json!(swarm.image("app:1.1.0").1);
+        crash(spec);
+    }),
+    ("db_pw", |swarm, spec| {
+        container(spec)["Secrets"] = secret(swarm, "db_pw");
+        crash(spec);
+    }),
+    ("placement constraints", |_, spec| {
+        spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"])
+    }),
+    ("resources", |_, spec| spec["TaskTemplate"]["Resources"] = json!({"Reservations": {"MemoryBytes": 1_u64 << 44}})),
+    ("ports", |_, spec| {
+        spec["EndpointSpec"] = json!({"Mode": "vip", "Ports": [{"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 80, "PublishMode": "host"}]});
+    }),
+];
+
+#[tokio::test(start_paused = true)]
+async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_tasks() {
+    for (words, edit) in BAD {
+        // More replicas than nodes, which a port of the host does not allow.
+        let swarm = swarm_of(&["web"], 5, ONE_BY_ONE);
+        let (good, tasks) = (spec(&swarm, "web").await, healthy(&swarm, "web").await);
+        let mut bad = good.clone();
+        edit(&swarm, &mut bad);
+        meddle(&swarm, "web", |spec| *spec = bad);
+        pass(120).await;
+        let left = &healthy(&swarm, "web").await & &tasks;
+        let operator = swarm.at("node-1");
+        let said = roll_back(&operator, &["web"]).await.exit(0);
+        assert!(said.out.contains(words) && !said.out.contains(MARKER), "{}", said.out);
+        assert_eq!(spec(&swarm, "web").await, good, "{words}");
+        let now = healthy(&swarm, "web").await;
+        assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
+        assert_no_marker(&swarm, &operator).await;
+        let again = roll_back(&operator, &["web"]).await.exit(0);
+        assert!(again.out.contains("already rolled back"), "{}", again.out);
+        let events = operator.run(&["events"]).await.exit(0).out;
+        assert!(!events.contains("docker service rollback"), "{events}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_keeps_the_good_revision_after_a_second_deploy_and_the_replicas_stay() {
+    let swarm = swarm_of(&["web"], 4, ONE_BY_ONE);
+    let mut good = spec(&swarm, "web").await;
+    meddle(&swarm, "web", crash);
+    pass(30).await;
+    deploy(&swarm, "web", "1.1.0", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(5));
+    pass(30).await;
+    let left = healthy(&swarm, "web").await;
+    let told = roll_back(&swarm.at("node-1"), &["web", "--json"]).await.exit(0).json();
+    let step = &told["plan"]["units"][0];
+    assert_eq!(
+        (&told["plan"]["v"], &step["kind"], &step["parts"]["found_in"]),
+        (&json!(3), &json!("revision"), &json!("task"))
+    );
+    good["Mode"]["Replicated"]["Replicas"] = json!(5);
+    assert_eq!(spec(&swarm, "web").await, good);
+    assert!(!left.is_empty() && healthy(&swarm, "web").await.is_superset(&left));
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_a_good_task_it_goes_to_the_previous_spec_unless_that_failed() {
+    for second in [None, Some("exit:2")] {
+        let swarm = swarm_of(&["web"], 1, "");
+        let good = spec(&swarm, "web").await;
+        deploy(&swarm, "web", "1.1.0", crash);
+        pass(120).await;
+        if let Some(behaviour) = second {
+            meddle(&swarm, "web", |spec| set_variable(spec, "SIM_BEHAVIOUR", behaviour));
+            pass(12).await;
+        }
+        let operator = swarm.at("node-1");
+        let said = roll_back(&operator, &["web"]).await.exit(0);
+        if second.is_some() {
+            assert!(
+                said.out.contains("copy of the revision that worked is gone") && operator.writes().is_empty(),
+                "{}",
+                said.out
+            );
+        } else {
+            assert!(said.out.contains("nothing shows any more whether the previous spec worked"), "{}", said.out);
+            assert_eq!(spec(&swarm, "web").await, good);
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_healthy_service_gets_its_image_back_and_keeps_its_new_password() {
+    let swarm = swarm_of(&["web"], 2, "");
+    deploy(&swarm, "web", "1.1.0", |_| ());
+    pass(400).await;
+    meddle(&swarm, "web", |spec| set_variable(spec, "PASSWORD", "rotated"));
+    pass(60).await;
+    let told = roll_back(&swarm.at("node-1"), &["web", "--json"]).await.exit(0).json();
+    let parts = &told["plan"]["units"][0]["parts"]["list"];
+    assert_eq!(
+        (&told["plan"]["v"], &parts[1]["name"], &parts[1]["taken"]),
+        (&json!(1), &json!("PASSWORD"), &json!(false))
+    );
+    let now = container(&mut spec(&swarm, "web").await).to_string();
+    assert!(now.contains("app:1.0.0") && now.contains("PASSWORD=rotated"), "{now}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn parts_of_a_healthy_service_are_offered_and_taken_only_when_named() {
+    let swarm = swarm_of(&["web"], 2, "");
+    let good = spec(&swarm, "web").await;
+    meddle(&swarm, "web", |spec| set_variable(spec, "A", "2"));
+    pass(60).await;
+    let (operator, edited) = (swarm.at("node-1"), spec(&swarm, "web").await);
+    let said = roll_back(&operator, &["web"]).await.exit(0);
+    assert!(said.out.contains("`--with all`") && operator.writes().is_empty(), "{}", said.out);
+    let said = roll_back(&operator, &["web", "--with", "B"]).await;
+    assert!(said.out.contains("choose among: environment.A") && said.code != Some(0), "{said:?}");
+    roll_back(&operator, &["web", "--with", "all"]).await.exit(0);
+    assert_eq!(spec(&swarm, "web").await, good);
+    pass(60).await;
+    let change = newest_change(&operator, "web").await.unwrap();
+    roll_back(&operator, &["web", "--to", change["id"].as_str().unwrap()]).await.exit(0);
+    assert_eq!(spec(&swarm, "web").await, edited);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_combination_that_never_ran_needs_an_acknowledgement() {
+    let cases: [(&[&str], &str, &[&str]); 3] = [
+        (&["--without", "image"], "new-combination", &["app:1.1.0", "A=1"]),
+        (&["--without", "A"], "new-combination", &["app:1.0.0", "A=2"]),
+        (&["--image-only"], "stays as it is now: environment A, SIM_BEHAVIOUR", &["app:1.0.0", "A=2", "SIM_BEHAVIOUR"]),
+    ];
+    for (options, says, has) in cases {
+        let swarm = swarm_of(&["web"], 3, ONE_BY_ONE);
+        deploy(&swarm, "web", "1.1.0", |spec| {
+            set_variable(spec, "A", "2");
+            crash(spec);
+        });
+        pass(30).await;
+        let operator = swarm.at("node-1");
+        let said = roll_back(&operator, &[&["web"], options].concat()).await.exit(3);
+        assert!(said.out.contains(says), "{}", said.out);
+        let said = roll_back(&operator, &[&["web", "--ack"], options].concat()).await;
+        let now = container(&mut spec(&swarm, "web").await).to_string();
+        assert!(has.iter().all(|part| now.contains(part)) && now.contains(MARKER), "{now}");
+        assert_eq!(
+            (said.code == Some(0), !now.contains("SIM_BEHAVIOUR")),
+            (has.len() == 2, has.len() == 2),
+            "{said:?}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_secret_is_named_and_the_rest_is_offered() {
+    let swarm = swarm_of(&["web"], 1, "");
+    let (old, new) = (secret(&swarm, "db_pw_v2"), secret(&swarm, "db_pw_v3"));
+    meddle(&swarm, "web", |spec| container(spec)["Secrets"] = old);
+    pass(400).await;
+    meddle(&swarm, "web", |spec| {
+        container(spec)["Secrets"] = new;
+        crash(spec);
+    });
+    pass(15).await;
+    let operator = swarm.at("node-1");
+    let said = roll_back(&operator, &["web", "--dry-run"]).await.exit(0);
+    assert!(said.out.contains("db_pw_v3 → v2"), "{}", said.out);
+    swarm.sim.with(|world| world.remove_config(ConfigOrSecret::Secrets, "db_pw_v2").unwrap());
+    let said = roll_back(&operator, &["web"]).await.exit(3);
+    assert!(
+        said.out.contains("warning part-missing") && said.out.contains("the secret db_pw_v2 was removed"),
+        "{}",
+        said.out
+    );
+    roll_back(&operator, &["web", "--ack"]).await.exit(0);
+    let now = container(&mut spec(&swarm, "web").await).to_string();
+    assert!(now.contains("db_pw_v3") && !now.contains("SIM_BEHAVIOUR"), "{now}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_mounts_of_a_database_need_an_acknowledgement() {
+    let mount = |volume: &str| json!([{"Type": "volume", "Source": volume, "Target": "/var/lib/postgresql/data"}]);
+    let swarm = swarm_of(&["db"], 1, "");
+    meddle(&swarm, "db", |spec| container(spec)["Mounts"] = mount("old"));
+    pass(400).await;
+    meddle(&swarm, "db", |spec| {
+        container(spec)["Mounts"] = mount("new");
+        crash(spec);
+    });
+    pass(15).await;
+    let said = roll_back(&swarm.at("node-1"), &["db"]).await.exit(3);
+    assert!(said.out.contains("warning database-mounts") && said.out.contains("(new → old)"), "{}", said.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revision_that_no_node_accepts_any_more_is_refused() {
+    let swarm = swarm_of(&["web"], 1, "TaskTemplate.Placement.Constraints = ['node.hostname==node-3']\n");
+    meddle(&swarm, "web", |spec| {
+        spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.hostname==node-2"]);
+        crash(spec);
+    });
+    pass(15).await;
+    crate::scripts::rollouts::node(&swarm, "node-3", "drain");
+    pass(1).await;
+    let operator = swarm.at("node-1");
+    let said = roll_back(&operator, &["web"]).await;
+    assert!(said.out.contains("error node-not-ready") && operator.writes().is_empty(), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn every_write_that_drops_the_last_copy_has_a_warning() {
+    let swarm = swarm_of(&["web"], 1, "UpdateConfig = { Parallelism = 1, FailureAction = 'continue' }\n");
+    meddle(&swarm, "web", crash);
+    pass(120).await;
+    let (operator, newer) = (swarm.at("node-1"), format!("{HUB}/app:1.2.0"));
+    for verb in [&["scale", "web=0"][..], &["scale", "web=2"], &["redeploy", "web"], &["apply", "web", "--pin", &newer]]
+    {
+        let said = operator.run(verb).await.exit(3);
+        assert!(
+            said.out.contains("warning other-edit") && said.out.contains("no copy left of what worked"),
+            "{}",
+            said.out
+        );
+    }
+    roll_back(&operator, &["web"]).await.exit(0);
+}
