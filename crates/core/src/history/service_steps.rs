@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::revisions::Revision;
 use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState};
 use crate::pins::PinScope;
@@ -63,28 +62,6 @@ impl CandidateSource {
             Self::Now => "known from the service's spec".to_owned(),
             Self::Registry => "known from the registry's tags".to_owned(),
         }
-    }
-}
-
-/// A rollback target with its source.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RollbackTarget {
-    /// The values of the editable fields that the rollback restores.
-    pub places: EditableFields,
-    /// The source from which the target is known.
-    pub source: CandidateSource,
-    /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
-    pub undoes: Option<ChangeId>,
-    /// The time at which the service last had the image, if known.
-    pub at: Option<Time>,
-    /// The revision that is restored as a whole; `None` if only the image is.
-    pub revision: Option<Box<Revision>>,
-}
-
-impl From<&Revision> for RollbackTarget {
-    fn from(revision: &Revision) -> Self {
-        let Revision { places, source, last, .. } = revision.clone();
-        Self { places, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
     }
 }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, UpdateIntent, VERSION};
+use super::temporary_policy::TemporaryPolicy;
+use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, TAGGED_VERSION, UpdateIntent, VERSION};
 use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
 use crate::sanitize::clean;
@@ -72,7 +73,7 @@ impl SlotContent {
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
         // An older program would end the change and leave the policy in the spec.
-        let v = if labels.contains_key(super::temporary_policy::LABEL) { v.max(super::TAGGED_VERSION) } else { v };
+        let v = if labels.contains_key(POLICIES) { v.max(TAGGED_VERSION) } else { v };
         let steps: String = self.units.iter().map(|step| step.letter()).collect();
         let pairs = [
             (LABEL_V, v.to_string()),
@@ -97,6 +98,23 @@ impl SlotContent {
     /// Returns whether both are stored as the same labels; a long summary is truncated there.
     pub fn is_stored_as(&self, other: &Self) -> bool {
         self.write(VERSION, "", "") == other.write(VERSION, "", "")
+    }
+}
+
+/// The label with the temporary policies, as JSON; absent while there is none.
+const POLICIES: &str = "pinnace.policies";
+
+impl SlotContent {
+    /// Returns the policies that may still have to be restored; none if the label cannot be read.
+    pub fn policies(&self) -> Vec<TemporaryPolicy> {
+        self.extra.get(POLICIES).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    }
+
+    pub fn set_policies(&mut self, policies: &[TemporaryPolicy]) {
+        match serde_json::to_string(policies).ok().filter(|_| !policies.is_empty()) {
+            Some(text) => self.extra.insert(POLICIES.to_owned(), text),
+            None => self.extra.remove(POLICIES),
+        };
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::json_decoder::text;
 use super::spec_fields::{DEEP, entries, is_empty};
 use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::SecretKind;
@@ -86,6 +85,11 @@ fn entry_name(entry: &Value) -> String {
         Some(variable) => variable.split_once('=').map(|(name, _)| clean(name)).unwrap_or_default(),
         None => text(entry, "/Target") + &text(entry, "/File/Name"),
     }
+}
+
+/// Returns the cleaned text at a path; empty if there is none.
+fn text(value: &Value, path: &str) -> String {
+    value.pointer(path).and_then(Value::as_str).map(clean).unwrap_or_default()
 }
 
 fn references(path: &str, value: &Value) -> Vec<PartReference> {

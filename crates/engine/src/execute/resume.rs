@@ -113,7 +113,8 @@ pub(super) async fn begin(
         post: slot.labels.post.map(|post| post.to_string()),
     };
     let mut run = ChangeRun::new(cluster, record, options, run::OwnedLease { keeper, owner: mine }, control, progress);
-    (run.doubt, run.policies) = (slot.labels.post, slot.labels.policies());
+    run.doubt = slot.labels.post;
+    run.policies = slot.labels.policies();
     // If the change stopped for something, its slot names it, and the order to continue is the answer.
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.answered.push(slot.labels.sum.clone());

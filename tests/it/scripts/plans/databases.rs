@@ -56,7 +56,7 @@ async fn no_plan_replaces_a_database_start_first() {
         meddle(&swarm, "db", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(newer));
         tokio::time::sleep(Duration::from_secs(60)).await;
         meddle(&swarm, "db", |spec| spec["UpdateConfig"]["Order"] = json!("start-first"));
-        for verb in [&["apply", "db", "--pin", &pin][..], &["redeploy", "db"], &["rollback", "db"]] {
+        for verb in [&["apply", "db", "--pin", &pin][..], &["redeploy", "db"]] {
             let said = operator.run(&[verb, &["--ack", "--settle", "0"]].concat()).await.exit(i32::from(is_shared));
             assert_eq!(said.out.contains("error database-start-first"), is_shared, "{}", said.out);
             assert_eq!(said.out.contains("`--stop-first`"), is_shared, "{}", said.out);
@@ -65,6 +65,10 @@ async fn no_plan_replaces_a_database_start_first() {
             }
         }
         assert_eq!(operator.writes().is_empty(), is_shared);
+        // A rollback of a database is stop-first by itself.
+        let most = most_servers(&swarm);
+        operator.run(&["rollback", "db", "--ack", "--settle", "0"]).await.exit(0);
+        assert_eq!((most.load(Ordering::SeqCst), order(&swarm).await), (1, json!("start-first")));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Rollbacks of a service whose failure came with an edit of more than its image.
+//! Plans that change only the image of a service whose failure came with an edit of more than its image.
 
 use serde_json::json;
 
@@ -56,32 +56,29 @@ async fn the_plan_says_first_what_else_changed() {
     pass(60).await;
     let healthy = swarm.tasks(&["web"]).await;
     let newer = format!("{HUB}/app:1.2.0");
-    for verb in [&["rollback", "web"][..], &["redeploy", "web"], &["apply", "web", "--pin", &newer]] {
+    for verb in [&["rollback", "web", "--image-only"][..], &["redeploy", "web"], &["apply", "web", "--pin", &newer]] {
         let said = operator.run(verb).await.exit(3);
         let lines: Vec<&str> = said.out.lines().collect();
         assert!(lines[1].starts_with("warning other-edit: web: environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
-        assert!(lines[2].contains("`docker service rollback web`") && !said.out.contains("exit:1"), "{}", said.out);
+        assert!(lines[2].contains("`pinnace rollback web`") && !said.out.contains("exit:1"), "{}", said.out);
     }
-    for verb in [&["scale", "web=3"][..], &["rollback", "web"]] {
+    for verb in [&["scale", "web=3"][..], &["rollback", "web", "--image-only"]] {
         let out = operator.run(verb).await.out;
-        assert!(
-            out.contains("`docker service rollback web`") && !out.contains("way out") && !out.contains("`R`"),
-            "{out}"
-        );
+        assert!(out.contains("`pinnace rollback web`) undoes that edit") && !out.contains("way out"), "{out}");
     }
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "web").await;
-    desk.press("R");
-    desk.wait("the warning", 10, |text| text.contains("1 warning to acknowledge")).await;
+    desk.press("d");
+    desk.wait("the warning", 10, |text| text.contains("warnings to acknowledge")).await;
     let text = desk.text();
-    assert!(text.find("environment (SIM_BEHAVIOUR)").unwrap() < text.find("1  rollback").unwrap(), "{text}");
+    assert!(text.find("environment (SIM_BEHAVIOUR)").unwrap() < text.find("1  redeploy").unwrap(), "{text}");
     desk.press("a");
     pass(30).await;
     assert!(swarm.tasks(&["web"]).await.contains(&healthy[0]));
 }
 
 #[tokio::test(start_paused = true)]
-async fn dockers_rollback_is_advised_only_where_it_undoes_the_edit() {
+async fn a_rollback_is_advised_also_after_a_further_update() {
     let later: [fn(&Swarm); 2] = [
         |swarm| break_environment(swarm, "exit:2"),
         |swarm| meddle(swarm, "web", |spec| spec["Labels"]["team"] = json!("a")),
@@ -92,9 +89,11 @@ async fn dockers_rollback_is_advised_only_where_it_undoes_the_edit() {
         pass(8).await;
         edit(&swarm);
         pass(8).await;
-        let said = operator.run(&["rollback", "web"]).await.exit(3);
+        let said = operator.run(&["redeploy", "web"]).await.exit(3);
         assert!(said.out.contains("environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
-        assert!(!said.out.contains("docker service rollback"), "{}", said.out);
+        assert!(said.out.contains("`pinnace rollback web`"), "{}", said.out);
+        operator.run(&["rollback", "web", "--settle", "0"]).await.exit(0);
+        assert_eq!(healthy(&swarm).await, 3);
     }
 }
 
@@ -105,7 +104,7 @@ async fn no_image_is_blamed_for_the_edit() {
         break_environment(&swarm, "exit:1");
         // With one replica, the engine has forgotten every good task by then.
         pass(120).await;
-        let said = operator.run(&["rollback", "web", "--ack"]).await;
+        let said = operator.run(&["rollback", "web", "--image-only", "--ack"]).await;
         assert!(said.out.contains("warning other-edit") && said.code != Some(0), "{said:?}");
         pass(120).await;
         for is_mended in [false, true] {
@@ -130,7 +129,7 @@ async fn an_image_that_ran_with_another_template_has_a_warning_too() {
     pass(60).await;
     let said = operator.run(&["rollback", "web"]).await.exit(3);
     assert!(said.out.contains("environment (B) changed since 1.1.0 ran"), "{}", said.out);
-    assert!(said.out.contains("`docker service rollback web`"), "{}", said.out);
+    assert!(said.out.contains("`--with all`"), "{}", said.out);
     // Once an image has run with the edit, the way back to it needs no warning.
     operator.run(&["rollback", "web", "--ack", "--settle", "0"]).await.exit(0);
     pass(60).await;
@@ -158,12 +157,12 @@ async fn a_rollback_without_a_target_names_the_edit() {
     meddle(&swarm, "cron-box", |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["SIM_BEHAVIOUR=exit:1"]));
     pass(20).await;
     let operator = swarm.at("node-1");
-    let said = operator.run(&["rollback", "cron-box"]).await.exit(0);
-    assert!(said.out.contains("`docker service rollback cron-box` undoes that edit"), "{}", said.out);
+    let said = operator.run(&["rollback", "cron-box", "--image-only"]).await.exit(0);
+    assert!(said.out.contains("`pinnace rollback cron-box`) undoes that edit"), "{}", said.out);
     let mut desk = Desk::open(&operator, (80, 24));
     desk_at(&mut desk, "cron-box").await;
     desk.press("R");
-    desk.wait("the edit", 10, |text| text.contains("environment (SIM_BEHAVIOUR) changed")).await;
+    desk.wait("the edit", 10, |text| text.contains("plan is up to date") && text.contains("SIM_BEHAVIOUR")).await;
 }
 
 /// Lets something happen to `web` or its nodes; returns what it was.

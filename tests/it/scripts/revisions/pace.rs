@@ -18,14 +18,16 @@ pub(super) async fn deployed(policies: &str, has_later_label: bool) -> (Swarm, V
     (swarm, good)
 }
 
-fn engine_rollbacks(operator: &Operator) -> usize {
-    operator.calls().iter().filter(|call| call.path.contains("rollback=previous")).count()
+async fn is_by_engine(swarm: &Swarm, name: &str) -> bool {
+    service(swarm, name).await["UpdateStatus"]["State"] == "rollback_completed"
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_rollback_never_waits_for_the_update_delay() {
     let mut took = Vec::new();
-    for (has_label, options, by_engine) in [(false, &[][..], 1), (true, &[], 0), (false, &["--all-at-once"], 0)] {
+    for (has_label, options, by_engine) in
+        [(false, &[][..], true), (true, &[], false), (false, &["--all-at-once"], false)]
+    {
         let (swarm, good) = deployed("", has_label).await;
         let operator = swarm.at("node-1");
         let said = roll_back(&operator, &[&["web"], options].concat()).await.exit(0);
@@ -33,7 +35,7 @@ async fn a_rollback_never_waits_for_the_update_delay() {
         assert_eq!(said.out.contains("the service is down until"), !options.is_empty(), "{}", said.out);
         let now = service(&swarm, "web").await;
         assert_eq!((&now["Spec"], &now["PreviousSpec"]["UpdateConfig"]), (&good, &good["UpdateConfig"]));
-        assert_eq!(engine_rollbacks(&operator), by_engine);
+        assert_eq!(is_by_engine(&swarm, "web").await, by_engine);
         let events = operator.run(&["events"]).await.exit(0).out;
         assert!(!events.contains("update policy") && !events.contains("docker service rollback"), "{events}");
         took.push(said.took.as_secs());
@@ -73,7 +75,7 @@ async fn a_change_that_rolls_itself_back_does_not_wait_either() {
             operator.run(&["resume", change["id"].as_str().unwrap(), "--roll-back", "--settle", "1"]).await.exit(0);
         // Half a minute is the wait for a heartbeat.
         assert!(said.took.as_secs() < 80, "{said:?}");
-        assert_eq!((spec(&swarm, "web").await, engine_rollbacks(&operator)), (good, usize::from(!has_label)));
+        assert_eq!((spec(&swarm, "web").await, is_by_engine(&swarm, "web").await), (good, !has_label));
         let versions: BTreeSet<String> = (operator.writes().iter())
             .filter_map(|call| {
                 serde_json::from_str::<Value>(&call.body).ok().filter(|_| call.what().starts_with("slot"))
@@ -101,7 +103,7 @@ async fn a_database_goes_one_at_a_time_and_stop_first() {
     let step = &told["plan"]["units"][0];
     assert_eq!((&step["pace"]["parallelism"], &step["pace"]["start_first"]), (&json!(1), &json!(false)));
     assert!(
-        step["notes"].to_string().contains("not all at once: it is a database") && engine_rollbacks(&operator) == 0,
+        step["notes"].to_string().contains("not all at once: it is a database") && !is_by_engine(&swarm, "db").await,
         "{step:#}"
     );
 }

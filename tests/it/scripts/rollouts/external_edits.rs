@@ -16,7 +16,11 @@ async fn a_label_edit_defeats_the_engines_rollback() {
     assert!(why(&told).contains("the new image is still in the spec"), "{told:#}");
     // The engine's rollback also undid the label: its previous spec was pinnace's, without the label.
     assert_eq!(swarm.spec("s_a").await, before);
-    assert_eq!(landed(&operator), 2, "there, and back where the engine did not go");
+    assert_eq!(
+        landed(&operator),
+        3,
+        "there; back where the engine did not go, by the rollback policy; and its own policy"
+    );
     until_runs(&swarm, "s_a", &swarm.image("app:1").1, 2).await;
 }
 

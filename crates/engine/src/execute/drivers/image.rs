@@ -103,9 +103,8 @@ impl SpecEditor for ImageStep {
         prepared: &Preparation,
     ) -> Result<Option<PacedUpdate>, Problem> {
         // On the way back, the previous spec has the credentials from before the step.
-        let back = || {
-            Some(Pace { by: PaceMeans::EngineRollback, ..Pace::of(&now.own_service(), &[], PaceChoice::default())? })
-        };
+        let back =
+            || Some(Pace { by: PaceMeans::EngineRollback, ..Pace::of(&now.own_service(), PaceChoice::default())? });
         let pace = if turn.direction == Direction::Forward { self.pace } else { back() };
         let update = now.update(self, turn.direction, prepared.source.as_ref(), pace, &run.policies);
         update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))

@@ -40,7 +40,7 @@ impl Planner<'_> {
         let runs_again = service.mode.is_job() || one_shot::has_finished(service, tasks);
         let again = if runs_again && self.kind != PlanKind::Rollback { ", which runs the old job again" } else { "" };
         notes.push(self.undo_note(service) + again);
-        let back = Pace::of(service, tasks, PaceChoice::default()).filter(|_| self.kind != PlanKind::Rollback);
+        let back = Pace::of(service, PaceChoice::default()).filter(|_| self.kind != PlanKind::Rollback);
         if back.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy) {
             notes.push(
                 "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile"

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::planned_update::one_shot;
-use crate::swarm::{Database, Service, ServiceMode, Task, UpdatePolicy};
+use crate::swarm::{Database, Service, ServiceMode, UpdatePolicy};
 use crate::time::span;
 
 /// How fast a rollback replaces the tasks of a service.
@@ -51,9 +50,8 @@ pub struct PaceChoice {
 impl Pace {
     /// Returns the pace of a rollback; `None` for a service whose tasks are not replaced by a rollout. A database goes one task
     /// at a time and stop-first, whatever its policy and the operator say.
-    pub fn of(service: &Service, tasks: &[Task], choice: PaceChoice) -> Option<Self> {
-        if service.mode.is_job() || service.mode == ServiceMode::Replicated(0) || one_shot::has_finished(service, tasks)
-        {
+    pub fn of(service: &Service, choice: PaceChoice) -> Option<Self> {
+        if service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
             return None;
         }
         let (policy, is_database) = (&service.policy.rollback, Database::of(service).is_some());

@@ -3,7 +3,7 @@
 use super::pace::{Pace, PaceChoice};
 use crate::check::ReplacementOrder;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::check::planned_update::PlannedUpdate;
+use crate::check::planned_update::{PlannedUpdate, one_shot};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::drift::Drift;
 use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here, redone};
@@ -173,7 +173,9 @@ impl Planner<'_> {
             _ => None,
         };
         let choice = PaceChoice { all_at_once: self.options.rollback.all_at_once, start_first };
-        let pace = Pace::of(service, self.world.tasks(&service.id), choice)?;
+        // A one-shot that has run has no tasks to replace.
+        let pace =
+            Pace::of(service, choice).filter(|_| !one_shot::has_finished(service, self.world.tasks(&service.id)))?;
         // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
         let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
             (CredentialOrigin::Previous, _) => true,

@@ -1,0 +1,29 @@
+//! What a service goes back to.
+
+use super::revisions::Revision;
+use super::service_steps::CandidateSource;
+use crate::id::ChangeId;
+use crate::swarm::EditableFields;
+use crate::time::Time;
+
+/// A rollback target with its source.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RollbackTarget {
+    /// The values of the editable fields that the rollback restores.
+    pub places: EditableFields,
+    /// The source from which the target is known.
+    pub source: CandidateSource,
+    /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
+    pub undoes: Option<ChangeId>,
+    /// The time at which the service last had the image, if known.
+    pub at: Option<Time>,
+    /// The revision that is restored as a whole; `None` if only the image is.
+    pub revision: Option<Box<Revision>>,
+}
+
+impl From<&Revision> for RollbackTarget {
+    fn from(revision: &Revision) -> Self {
+        let Revision { places, source, last, .. } = revision.clone();
+        Self { places, source, undoes: None, at: last, revision: Some(Box::new(revision.clone())) }
+    }
+}
