@@ -344,7 +344,7 @@ codes! {
     SameDeploy = "same-deploy", "info":
         "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone.";
         "likely the same deploy also changed api, web; they run, and stay";
-        "Add them with `A` or `--whole-deploy` if they need the version of the others.";
+        "Add them with `--whole-deploy`, or with the key that the plan names, if they need the version of the others.";
         "the times of the engine's last updates";
     NotTheImage = "not-the-image", "warning":
         "A rollback would replace tasks that run well with the same image and template as those that fail or are missing; or undo an edit after which the service ran well.";

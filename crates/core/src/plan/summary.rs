@@ -83,7 +83,10 @@ impl Plan {
         if self.kind == PlanKind::Nodes {
             return self.describe_nodes();
         }
-        let to = first.values(image_at).to;
+        if self.has_unknown_step() {
+            return "made by a newer pinnace".to_owned();
+        }
+        let to = first.parts_alone().map_or_else(|| first.values(image_at).to, |parts| format!("the earlier {parts}"));
         if first.image().is_none() {
             let others = active.count();
             let more = if others == 0 { String::new() } else { format!(" and {others} more") };
