@@ -315,3 +315,27 @@ async fn a_failing_row_says_what_changed_with_it() {
         "{fix}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_variable_that_is_back_in_a_healthy_service_is_undone_by_its_revision() {
+    let (swarm, operator) = shop();
+    let to_earlier_revision = async |listed: Said| {
+        let others = listed.out.lines().filter(|line| !line.contains("  now  "));
+        let earlier = others.flat_map(str::split_whitespace).find(|word| word.starts_with("rev-")).unwrap();
+        operator.run(&["rollback", "shop_api", "--to", earlier, "--ack", "--settle", "0"]).await.exit(0);
+        assert!(swarm.spec("shop_api").await.contains("A=1"), "{}", listed.out);
+    };
+    deploy(&swarm, "1.0.0", &["A=2"]).await;
+    to_earlier_revision(operator.run(&["history", "shop_api"]).await.exit(0)).await;
+    tokio::time::sleep(Duration::from_secs(120)).await;
+    deploy(&swarm, "1.0.0", &["A=2"]).await;
+    let said = operator.run(&["status"]).await.exit(1);
+    assert!(
+        said.out.contains("the change of A is back after ") && !said.err.contains("pinnace rollback"),
+        "{}",
+        said.err
+    );
+    let hint = said.err.split('`').find(|part| part.starts_with("pinnace history")).unwrap();
+    to_earlier_revision(operator.run(&hint.split(' ').skip(1).collect::<Vec<_>>()).await.exit(0)).await;
+    assert_quiet(&swarm).await;
+}
