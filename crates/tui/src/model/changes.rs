@@ -143,9 +143,9 @@ pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalC
 }
 
 /// Returns whether what a step changes needs little room, so that more of its name can be shown: a value, or an image that
-/// stays.
+/// stays, without other parts.
 pub(crate) fn has_short_edit(step: &Step) -> bool {
-    step.image().is_none_or(ImageStep::keeps_image)
+    step.image().is_none_or(ImageStep::keeps_image) && step.parts_alone().is_none()
 }
 
 /// The choice to pause a change after each step.

@@ -151,7 +151,7 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         row(&mut desk, "[ ] environment MODE stays").await;
         desk.press("w a");
         row(&mut desk, "Done.").await;
-        assert!(has_row(&desk.text(), "the earlier environment") && !desk.text().contains("redeploy"));
+        assert!(has_row(&desk.text(), "earlier environment SIM_BEHAVIOUR") && !desk.text().contains("redeploy"));
         let spec = swarm.spec("site_web").await;
         assert!(spec.contains("second-value") && !spec.contains(BROKEN), "{spec}");
     }
@@ -160,7 +160,9 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
 #[tokio::test(start_paused = true)]
 async fn the_footer_names_the_image_too() {
     let (_swarm, operator) = broken("1.1.0").await;
-    for (size, label) in [(SIZES[0], "R undo image, MODE"), ((200, 40), "1.0.0, undo MODE, SIM_BEHAVIOUR (")] {
+    for (size, label) in
+        [(SIZES[0], "R roll back to 1.0.0, undo MODE +1"), ((200, 40), "1.0.0, undo MODE, SIM_BEHAVIOUR (")]
+    {
         row(&mut desk_on(&operator, size, "site_web").await, label).await;
     }
 }
@@ -178,6 +180,7 @@ async fn a_healthy_service_is_offered_its_parts_unselected() {
     assert!(!format!("{:?}", desk.state()).contains("-value"));
     desk.press("esc space");
     row(&mut desk, "[x] environment MODE restored").await;
+    row(&mut desk, "plan is up to date").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
     assert!(swarm.spec("site_web").await.contains("first-value"));
@@ -270,7 +273,7 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     desk_at(&mut desk, "site_api").await;
     desk.press("d");
     row(&mut desk, "plan is up to date").await;
-    desk.press("a");
+    desk.press("w a");
     row(&mut desk, "◐ converge").await;
     desk.press("R");
     let is_whole = |line: &str| line.contains("rolling back:") && line.contains("◐ settle 00:0") && !line.contains('…');

@@ -421,7 +421,7 @@ impl Screen for ChangeScreenState {
 }
 
 /// The reason why a change with a step of an unknown kind takes no order.
-const NEWER: &str = "a newer pinnace made this change, and only a newer one can take it over";
+const NEWER: &str = "a newer pinnace made this change; update this one first";
 
 /// The reason why a rollback would change nothing.
 const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";

@@ -207,7 +207,7 @@ impl<'a> ChangeView<'a> {
             let begun = entry.slot.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
             let (who, more) = changes::holder(entry, &begun.unwrap_or_default());
             self.say(StyleRole::Waiting, &who, lines);
-            if let Some(more) = &more {
+            if let Some(more) = more.as_ref().filter(|_| !self.seen.is_newer()) {
                 self.say(StyleRole::Text, more, lines);
             }
         } else if let Some(ChangeStage::Over { text, .. }) = self.seen.stage {

@@ -477,6 +477,8 @@ impl Screen for PlanState {
             (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {
                 FooterPlace::Hidden
             }
+            // The choice of a part is the way out.
+            _ if WAYS_OUT.contains(&action) && self.chosen_part().is_some() => FooterPlace::Usual,
             // No image helps a plan that sets the number of replicas.
             (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
                 FooterPlace::Leading(WAYS_OUT)

@@ -150,7 +150,7 @@ impl ChangeView<'_> {
         let (from, to) = if step.direction == Direction::Forward { (from, to) } else { (to, from) };
         if let Some(parts) = planned.parts_alone() {
             let which = if step.direction == Direction::Forward { "earlier" } else { "replaced" };
-            return middle(&format!("{arrow} the {which} {parts}"), room);
+            return middle(&format!("{which} {parts}"), room);
         }
         if planned.image().is_some_and(|image| image.keeps_image() && image.restore().is_none()) {
             return middle(&format!("redeploy {to}"), room);
