@@ -19,6 +19,8 @@ const NEWER: &str = include_str!("../../journal/v1/newer.json");
 const SEEN: &str = include_str!("../../journal/v1/seen.json");
 const DRAIN: &str = include_str!("../../journal/v2/drain.json");
 const REMOVAL: &str = include_str!("../../journal/v2/removal.json");
+const REVISION: &str = include_str!("../../journal/v3/revision.json");
+const PACED: &str = include_str!("../../journal/v3/slot.json");
 const LOG: &str = include_str!("../../journal/v1/log.jsonl");
 
 struct Config {
@@ -79,6 +81,34 @@ fn records_of_changed_nodes() {
         let read = serde_json::to_value(&record).unwrap();
         assert!(keeps(&written.data, &read), "{read:#}");
     }
+}
+
+#[test]
+fn a_record_of_a_revision() {
+    let written = config(REVISION);
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    let parts = record.plan.steps[0].image().unwrap().restored_parts();
+    assert_eq!((record.v, parts.as_deref()), (3, Some("environment DB_URL · secret db_pw_v3 → v2")));
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
+}
+
+#[test]
+fn a_step_of_an_unknown_kind_is_shown_and_kept() {
+    let mut data = config(REVISION).data;
+    let step = serde_json::json!({"kind": "gate", "service": "store_db", "notes": ["waits until it streams"], "until": {"lag": 0}});
+    data["plan"]["units"].as_array_mut().unwrap().push(step);
+    let record: ChangeRecord = serde_json::from_value(data.clone()).unwrap();
+    let step = &record.plan.steps[1];
+    assert!(record.plan.has_unknown_step() && step.name == "store_db" && step.notes.len() == 1, "{step:?}");
+    assert!(keeps(&data, &serde_json::to_value(&record).unwrap()));
+}
+
+#[test]
+fn a_slot_with_a_temporary_policy() {
+    let slot = slot(PACED);
+    let [policy] = &slot.labels.policies()[..] else { panic!("{slot:?}") };
+    assert_eq!(policy.own.as_ref().unwrap()["Delay"], 20_000_000_000_u64);
+    assert_eq!(slot.labels.write(1, &slot.group_hash, &slot.change), config(PACED).labels, "it stays of version 3");
 }
 
 #[test]

@@ -11,9 +11,10 @@ use std::collections::BTreeSet;
 
 use super::evidence::RunVerdict;
 use super::revisions::{is_failing, last_good, revisions};
+use super::rollback_target::RollbackTarget;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
-use crate::history::service_steps::{CandidateSource, RollbackTarget, undone, unit_of};
+use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{ImageEvidence, evidence};
 use crate::id::ChangeId;
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};

@@ -166,7 +166,8 @@ impl SlotWriterTask {
                 match self.journal.slot(&self.slot.config).await {
                     Ok(Some(now)) if now.index == self.slot.index => break,
                     Ok(Some(now)) if now.labels.is_stored_as(labels) => {
-                        self.slot = now;
+                        // The stored version is higher while the slot names a temporary policy.
+                        self.slot = ChangeSlot { v: self.slot.v, ..now };
                         // It is unknown which attempt succeeded: count from the first one.
                         self.show.send_modify(|shown| shown.sent = began);
                         return Ok(());

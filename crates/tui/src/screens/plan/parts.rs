@@ -83,7 +83,7 @@ impl PlanState {
         let choice = PaceChoice { all_at_once: true, start_first: None };
         let paced = self.shown.plan.image_updates().filter(|placed| placed.image.pace.is_some());
         let mut services = paced.filter_map(|placed| world.services.get(&placed.image.service));
-        services.any(|service| Pace::of(service, world.tasks(&service.id), choice).is_some_and(|pace| pace.all_at_once))
+        services.any(|service| Pace::of(service, choice).is_some_and(|pace| pace.all_at_once))
     }
 }
 

@@ -1,6 +1,6 @@
 //! The planning of steps about images: for edited pins, for a redeploy, and for drift.
 
-use super::pace::{Pace, PaceChoice};
+use super::pace::{Pace, PaceChoice, PaceMeans};
 use crate::check::ReplacementOrder;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::planned_update::{PlannedUpdate, one_shot};
@@ -224,8 +224,8 @@ impl Planner<'_> {
         let mut found = check::planned_update::check(self.group, &update, self.world, loads);
         found.extend(check::database_order::check(service, starts_first, self.world).filter(|_| restarts));
         found.extend(self.stack_file_note(service, image));
-        if image.pace.is_some_and(|pace| pace.all_at_once) {
-            // The operator chose it, and a note says what it costs.
+        if image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy || pace.all_at_once) {
+            // That finding is about the update policy; the notes say what this pace costs.
             found.retain(|finding| !finding.is(Code::DangerousPolicy));
         }
         self.findings.extend(found);

@@ -198,7 +198,7 @@ impl Planner<'_> {
     fn outside_the_journal(&mut self, services: Vec<Service>) -> (Targets, Vec<String>) {
         let (mut ways, mut no_way) = (Vec::new(), Vec::new());
         for service in services {
-            match image_way_back(self.world, self.facts, self.group, &service) {
+            match self.search(&service) {
                 TargetSearch::Found(way) => ways.push((service, *way)),
                 TargetSearch::Needs(wants) => self.wants.extend(wants),
                 TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
