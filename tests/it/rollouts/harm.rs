@@ -57,9 +57,9 @@ fn a_wrong_variable_is_undone_as_the_warning_says() {
     wait_for("the rollout to be paused", 60, || (state(&lab, &group) == "paused").then_some(()));
     let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
     assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
-    assert!(said.out.contains(&format!("`docker service rollback {service}`")), "{}", said.out);
-    docker(&lab, &["service", "rollback", "--detach", service]);
-    wait_for("Docker's rollback", 60, || (state(&lab, &group) == "rollback_completed").then_some(()));
+    assert!(said.out.contains(&format!("`pinnace rollback {service}`")), "{}", said.out);
+    program.run(&["rollback", service, "--settle", "1"]).exit(0);
+    assert_eq!(state(&lab, &group), "rollback_completed", "the previous spec was the planned one");
     group.wait_until_up();
     assert_eq!(lab.engine(1).image(service), new.pinned());
 }

@@ -94,6 +94,7 @@ impl ServiceObservation<'_> {
         let policy = &self.service.policy;
         match self.service.update.as_ref().map(|update| &update.state) {
             _ if self.scaling.is_some() => Duration::ZERO,
+            _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::UNPLACED_STOP,
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {
                 let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
@@ -224,6 +225,13 @@ impl ServiceObservation<'_> {
         }
     }
 
+    /// Returns whether a task is held back for the one before it in its slot, which never ran.
+    fn follows_unplaced(&self, task: &Task) -> bool {
+        let earlier =
+            || self.tasks.iter().filter(|old| old.created < task.created && share_slot(self.service, old, task));
+        task.desired < TaskState::Running && earlier().max_by_key(|old| old.created).is_some_and(Task::is_unplaced)
+    }
+
     /// Explains what the missing tasks wait for.
     pub(crate) fn missing(&self, up: u64, wanted: u64) -> Verdict {
         let head = format!("{up} of {wanted} tasks run as planned");
@@ -265,6 +273,9 @@ impl ServiceObservation<'_> {
                 false,
             ),
             TaskState::Pending => waiting(&format!("{head}; the next has no node yet (pending)"), true),
+            _ if self.follows_unplaced(task) => {
+                waiting(&format!("{head}; the engine waits a minute for an old task that never had a node"), false)
+            }
             _ if task.desired < TaskState::Running => {
                 waiting(&format!("{head}; the next is waiting for an old task to stop"), false)
             }

@@ -175,7 +175,7 @@ impl<'a> FixInput<'a> {
             let name = clean(&if fix.form == FixFormat::StackFile { member_of(service) } else { service.name.clone() });
             let note = format!("{name}: undo in {source}: {}", clean(&restored.parts.join(" · ")));
             if takes_comments {
-                fix.text = format!("{}\n# {note}", fix.text).trim_start().to_owned();
+                format!("{}\n# {note}", fix.text).trim_start().clone_into(&mut fix.text);
             }
             fix.notes.push(note);
             if !fix.holds.contains(&name) {

@@ -316,8 +316,8 @@ codes! {
         "nothing to do: no pin differs from the pins in force";
         "Edit the pins first.";
         "pinnace's plans";
-    NoWayBack = "no-way-back", "info; error if you name a target":
-        "No earlier image is proven to have run well here.";
+    NoWayBack = "no-way-back", "info; error if you name a target, or if the copy of the revision that worked is gone":
+        "No earlier image is proven to have run well here, or every revision that the engine still has failed.";
         "nothing to do: no earlier image is known to have run well in shop_api";
         "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
         "pinnace's rollbacks: without a named target, a rollback uses only images that ran well here";

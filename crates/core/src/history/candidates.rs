@@ -53,6 +53,8 @@ pub enum EngineCopy {
     /// No task and no spec has the image any more. The image alone can still be restored.
     Gone,
     Kept(ListedRevision),
+    /// The revision was recorded while it ran, and only others with its image are left.
+    Lost(ListedRevision),
 }
 
 /// A revision in the list of candidates.
@@ -68,7 +70,7 @@ pub struct ListedRevision {
 
 impl EngineCopy {
     pub fn revision(&self) -> Option<&ListedRevision> {
-        if let Self::Kept(revision) = self { Some(revision) } else { None }
+        if let Self::Kept(revision) | Self::Lost(revision) = self { Some(revision) } else { None }
     }
 
     /// Returns the revision's difference from the one before it, or says that the copy is gone.
@@ -76,7 +78,7 @@ impl EngineCopy {
         match self {
             Self::Unknown => "",
             Self::Gone => "no copy left: image only",
-            Self::Kept(revision) => &revision.difference,
+            Self::Kept(revision) | Self::Lost(revision) => &revision.difference,
         }
     }
 }

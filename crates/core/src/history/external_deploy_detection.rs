@@ -26,6 +26,7 @@ pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> Extern
         places: EditableFields { update: None, ..service.places.clone() },
         digest: digest_of(service.image()),
         rest: service.rest.clone(),
+        template: Some(service.template.clone()),
         at: Some(now),
         by: by.to_owned(),
     }
@@ -61,7 +62,7 @@ fn is_stable(world: &World, service: &Service, now: Time, settled: Duration) -> 
     health.state == HealthState::Ok && since.is_some_and(|since| now.since(since) >= settled)
 }
 
-/// Returns observations of the group's stable services whose image is not the last one on record, and the names
+/// Returns observations of the group's stable services whose revision is not the last one on record, and the names
 /// of the services with an unrecorded image that are not stable.
 pub fn fresh(
     world: &World,
@@ -71,7 +72,14 @@ pub fn fresh(
     by: &str,
 ) -> (Vec<ExternalDeploy>, Vec<String>) {
     let known = known(world.history(group));
-    let differs = |service: &&Service| known.get(&service.id).is_none_or(|image| *image != service.image());
+    let is_new_revision = |service: &Service| {
+        let last = || world.history(group).sightings().find(|seen| seen.service_id == service.id);
+        service.previous_template.is_some()
+            && last().is_none_or(|seen| seen.template.as_ref() != Some(&service.template))
+    };
+    let differs = |service: &&Service| {
+        known.get(&service.id).is_none_or(|image| *image != service.image()) || is_new_revision(service)
+    };
     let (stable, others): (Vec<&Service>, Vec<&Service>) =
         world.members(group).filter(differs).partition(|service| is_stable(world, service, now, settled));
     let sightings = stable.into_iter().map(|service| sighting(world, service, now, by)).collect();

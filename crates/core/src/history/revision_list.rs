@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 
 use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCandidate, earlier};
 use super::evidence::RunVerdict;
-use super::revisions::{Revision, offered, revisions};
+use super::revisions::{ID_DIGITS, ID_PREFIX, Revision, offered, revisions};
 use super::service_steps::CandidateSource;
 use crate::image::same;
+use crate::journal::{ExternalDeploy, sorted_hash};
 use crate::registry::Facts;
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, Service, Task};
@@ -27,6 +28,9 @@ pub fn revision_list(
     }
     let (tags, images): (Vec<_>, Vec<_>) = images.into_iter().partition(|one| one.source == CandidateSource::Registry);
     let mut rows: Vec<RollbackCandidate> = images.into_iter().flat_map(|image| rows_of(image, &all)).collect();
+    for seen in world.history(group).sightings().filter(|seen| seen.service_id == service.id) {
+        rows.extend(lost_row(seen, &all, &rows));
+    }
     rows.sort_by_key(|one| (!one.is_now, one.fared.rank(), Reverse(one.last)));
     rows.extend(tags);
     rows
@@ -55,6 +59,25 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
         row
     };
     own.iter().map(row).collect()
+}
+
+/// Returns a row for a recorded revision without a copy, unless the list has it, or says so of its image already.
+fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate]) -> Option<RollbackCandidate> {
+    let hash = seen.template.as_ref().filter(|_| !all.iter().any(|one| one.is_seen_in(seen)))?;
+    let id = format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash, seen.places.image]))[..ID_DIGITS]);
+    if rows.iter().filter_map(|row| row.copy.revision()).any(|listed| listed.id == id) {
+        return None;
+    }
+    let of_image =
+        rows.iter().find(|row| same(&row.places.image, &seen.places.image) && row.copy.revision().is_some())?;
+    Some(RollbackCandidate {
+        source: CandidateSource::Seen(seen.by.clone()),
+        last: seen.at,
+        fared: ImageRunOutcome::Ran(None),
+        is_now: false,
+        copy: EngineCopy::Lost(ListedRevision { id, difference: "no copy left".to_owned(), has_other_parts: true }),
+        ..of_image.clone()
+    })
 }
 
 /// Returns how a revision fared. The outcome of its image says more, if it agrees and no other revision has a share in it.

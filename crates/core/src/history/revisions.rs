@@ -11,7 +11,8 @@ use super::edit_description::{join_parts, part_words};
 use super::evidence::{RunVerdict, evidence};
 use super::service_steps::{CandidateSource, unit_of};
 use crate::image::{apart, same};
-use crate::journal::{StepState, sorted_hash};
+use crate::journal::{ExternalDeploy, StepState, sorted_hash};
+use crate::plan::ImageStep;
 use crate::swarm::{
     EditableFields, GroupKey, HealthState, OuterParts, PORTS, PartDifference, PartsHash, RestartCondition, Service,
     SpecCopy, Task, TaskState, TemplateParts, UntouchedHash, part_differences, share_slot,
@@ -20,9 +21,9 @@ use crate::time::Time;
 use crate::world::World;
 
 /// What the id of a revision starts with, so that it is not taken for a tag or a change.
-const ID_PREFIX: &str = "rev-";
+pub(super) const ID_PREFIX: &str = "rev-";
 /// The number of hexadecimal digits in the id of a revision.
-const ID_DIGITS: usize = 8;
+pub(super) const ID_DIGITS: usize = 8;
 
 /// Returns whether a text has the form of a revision's id.
 pub(crate) fn is_revision_id(text: &str) -> bool {
@@ -106,7 +107,7 @@ impl Revision {
     }
 
     /// Describes the step to another revision: `image 1.0.0 → 1.1.0 · environment DB_URL · secret db_pw_v2 → v3`.
-    pub fn describe_change(&self, to: &Self) -> String {
+    pub(crate) fn describe_change(&self, to: &Self) -> String {
         let (old, new) = apart(&self.places.image, &to.places.image);
         let image =
             (!same(&self.places.image, &to.places.image)).then(|| ("image".to_owned(), format!("{old} → {new}")));
@@ -140,6 +141,11 @@ impl Revision {
     pub(crate) fn is(&self, image: &str, copy: &SpecCopy) -> bool {
         let own = self.copy(copy.outer.is_some());
         same(image, &self.places.image) && (own.template, own.outer) == (copy.template.clone(), copy.outer.clone())
+    }
+
+    /// Returns whether a console or `pinnace record` observed this revision.
+    pub(super) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
+        seen.template.as_ref() == Some(&self.text) && same(&seen.places.image, &self.places.image)
     }
 
     fn is_of(&self, task: &Task) -> bool {
@@ -253,18 +259,43 @@ fn remembered(revision: &Revision, world: &World, group: &GroupKey, service: &Se
             (failed || ran).then_some(ran)
         })
     };
+    let of_records = || {
+        let history = world.history(group);
+        let is_seen = |seen: &ExternalDeploy| seen.service_id == service.id && revision.is_seen_in(seen);
+        // A change knows a spec by the hash of all of it, which only the previous spec can be compared with.
+        let previous = service.compared.as_ref().filter(|_| revision.source == CandidateSource::EnginePrevious);
+        let is_done = |(step, state): (&ImageStep, StepState)| {
+            let has_spec =
+                previous.is_some_and(|specs| specs.previous_rest == step.rest) && same(image, &step.to.image);
+            has_spec && state == StepState::Done && step.restore().is_none()
+        };
+        let mut steps = history.newest_first().filter_map(|entry| unit_of(world, group, entry, service).ok()?);
+        (history.sightings().any(is_seen) || steps.any(is_done)).then_some(true)
+    };
     let of_image =
         || (!same(image, service.image()) && evidence(world, group, service, image).has_failed()).then_some(false);
-    match world.memory().was_well(&service.id, &revision.text, image).or_else(of_journal).or_else(of_image) {
+    match world
+        .memory()
+        .was_well(&service.id, &revision.text, image)
+        .or_else(of_journal)
+        .or_else(of_records)
+        .or_else(of_image)
+    {
         Some(true) => RunVerdict::Ran,
         Some(false) => RunVerdict::FailedHere,
         None => RunVerdict::NotKnown,
     }
 }
 
-/// Returns whether a service may owe its trouble to its present revision. A node that is away is a cause of its own.
+/// Returns whether a service may owe its trouble to its present revision. A node that is away is a cause of its own, and a rollout
+/// whose new tasks run is no trouble.
 pub(crate) fn is_failing(world: &World, service: &Service, present: &Revision) -> bool {
-    world.is_unsettled(service) && (present.verdict != RunVerdict::Ran || has_own_trouble(world, service))
+    world.is_unsettled(service)
+        && match present.verdict {
+            RunVerdict::FailedHere => true,
+            RunVerdict::NotKnown if present.running == 0 => true,
+            _ => has_own_trouble(world, service),
+        }
 }
 
 /// Returns whether a service is in trouble, and not only because one of its nodes is down or drained.

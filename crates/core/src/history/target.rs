@@ -30,7 +30,9 @@ use crate::world::World;
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
     pub(crate) fn describe(&self, past: &ImageEvidence) -> String {
-        if let Some(revision) = self.revision.as_ref().filter(|_| self.undoes.is_none()) {
+        if let Some(revision) =
+            self.revision.as_ref().filter(|one| self.undoes.is_none() || one.verdict == RunVerdict::FailedHere)
+        {
             let fared = match revision.verdict {
                 RunVerdict::Ran if past.is_good() => past.describe(),
                 RunVerdict::Ran => "ran here".to_owned(),

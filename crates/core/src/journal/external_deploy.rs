@@ -33,6 +33,8 @@ pub struct ExternalDeploy {
     pub digest: Option<Digest>,
     /// The hash of all other fields of its spec.
     pub rest: UntouchedHash,
+    /// The hash of its task template; `None` if an older pinnace recorded it.
+    pub template: Option<UntouchedHash>,
     /// The time of the observation, by the observing machine's clock.
     pub at: Option<Time>,
     /// The operator on whose behalf it was recorded; empty if the record does not say.
@@ -47,6 +49,7 @@ impl ExternalDeploy {
         for (key, place) in [("platforms", &self.places.platforms), ("force", &self.places.force)] {
             extra.insert(key.to_owned(), serde_json::to_value(place).unwrap_or(Value::Null));
         }
+        extra.extend(self.template.iter().map(|hash| ("template".to_owned(), hash.0.as_str().into())));
         let kind = StepKind::Image(ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone()));
         let (member, hosts) = (self.member.clone(), self.node.clone());
         Step { member, hosts, extra, ..Step::new(&self.service, StepAction::None, kind) }
@@ -70,6 +73,7 @@ impl ExternalDeploy {
             places,
             digest: image.to.digest.clone(),
             rest: image.rest.clone(),
+            template: step.extra.get("template").and_then(Value::as_str).map(|hash| UntouchedHash(hash.to_owned())),
             at: Some(record.plan.created),
             by: record.extra.get("by").and_then(Value::as_str).unwrap_or_default().to_owned(),
         })

@@ -156,6 +156,8 @@ pub struct SpecContent {
 pub struct ComparedSpecs {
     pub present: SpecContent,
     pub previous: SpecContent,
+    /// The hash of the previous spec without its editable fields, as the journal has those of specs.
+    pub previous_rest: UntouchedHash,
 }
 
 /// A part in which two specs differ; each side is `None` if that spec lacks it.

@@ -56,6 +56,14 @@ pub struct Task {
 }
 
 impl Task {
+    /// How long the engine waits for the stop of a task that has no node, which nobody reports (61 s on 28.5).
+    pub(crate) const UNPLACED_STOP: std::time::Duration = std::time::Duration::from_secs(60);
+
+    /// Returns whether the task has not got past the search for a node.
+    pub(crate) fn is_unplaced(&self) -> bool {
+        self.state <= TaskState::Pending
+    }
+
     /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.
     pub(crate) fn lifetime(&self) -> Duration {
         self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()

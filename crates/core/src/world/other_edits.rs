@@ -69,7 +69,13 @@ fn good<'a>(service: &Service, tasks: &[&'a Task], now: Time) -> Vec<&'a Task> {
         let needed = needed.iter().find(|(image, _)| *image == task.image).map_or(SETTLED, |(_, length)| *length);
         match task.state {
             TaskState::Running => task.since.is_some_and(|since| now.since(since) >= needed),
-            TaskState::Shutdown => task.error.is_empty() && task.exit_code.is_some() && life(task) >= needed,
+            // One that was stopped while it waited for its restart has the exit code 0 too.
+            TaskState::Shutdown => {
+                task.error.is_empty()
+                    && task.exit_code.is_some_and(|code| {
+                        life(task) >= needed + if code == 0 { service.restart_delay } else { Duration::ZERO }
+                    })
+            }
             TaskState::Complete => service.mode.is_job() || !has_ended_badly(task),
             // One that was never healthy may have taken long to be given up.
             TaskState::Failed => {

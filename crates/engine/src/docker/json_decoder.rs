@@ -209,13 +209,18 @@ pub(super) fn service(raw: &RawValue) -> Option<Service> {
 
 /// Cuts a spec and the previous one into their parts; `None` if they cannot differ in any.
 fn compared(spec: &mut Value, previous: &mut Value, differences: &[SpecDifference]) -> Option<Box<ComparedSpecs>> {
+    let runtime = previous.pointer("/TaskTemplate/Runtime").cloned();
     spec_fields::strip(previous.get_mut("TaskTemplate")?);
     let is_outer_part = |one: &SpecDifference| match one.path.as_str() {
         "/Labels" => !one.names.iter().all(|name| is_bookkeeping(name)),
         path => path == PORTS,
     };
     let differs = spec.get("TaskTemplate")? != &previous["TaskTemplate"] || differences.iter().any(is_outer_part);
-    differs.then(|| Box::new(ComparedSpecs { present: content(spec), previous: content(previous) }))
+    differs.then(|| {
+        spec_parts::set(previous, "/TaskTemplate/Runtime", runtime);
+        let previous_rest = spec_fields::spec_hashes(previous).rest;
+        Box::new(ComparedSpecs { present: content(spec), previous: content(previous), previous_rest })
+    })
 }
 
 /// Cuts a spec into its parts; the editable fields are stripped from it.

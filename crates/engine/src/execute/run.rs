@@ -42,6 +42,7 @@ pub(super) struct OwnedLease {
 }
 
 /// A running change.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct ChangeRun {
     pub(super) cluster: Cluster,
     pub(super) record: ChangeRecord,

@@ -413,10 +413,10 @@ mod tests {
 
     #[test]
     fn footers_keep_the_order_of_the_file() {
-        use Action::{AcceptUnverified, Acknowledge, Apply, Override, StepMode, StopFirst};
+        use Action::{AcceptUnverified, Acknowledge, Apply, Override, StopFirst, WholeDeploy};
         let (map, _) = Keymap::load("default", &[]);
         let shown: Vec<_> = map.actions_for(KeyContext::Plan).into_iter().take(6).map(|(action, _)| action).collect();
-        assert_eq!(shown, [Apply, Acknowledge, AcceptUnverified, StopFirst, Override, StepMode]);
+        assert_eq!(shown, [Apply, Acknowledge, AcceptUnverified, StopFirst, Override, WholeDeploy]);
     }
 
     #[test]

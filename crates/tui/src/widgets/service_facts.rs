@@ -73,11 +73,9 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
     // The error of a missing image says it already.
     let fails = health.is_some_and(|health| health.error.is_some());
     for badge in image_badges(service.image(), &cluster.facts) {
-        let text = badge.describe().filter(|_| badge != Badge::Gone || !fails);
-        lines.extend(text.map(|text| SummaryLine {
-            label: "note",
-            parts: vec![(StyleRole::Dim, format!("{}: {text}", badge.label()))],
-        }));
+        if let Some(text) = badge.describe().filter(|_| badge != Badge::Gone || !fails) {
+            pair("note", vec![(StyleRole::Dim, format!("{}: {text}", badge.label()))]);
+        }
     }
     lines
 }

@@ -1,5 +1,7 @@
 //! Random sequences of deploys, each played twice: once it ends with `docker service rollback`, and once with pinnace's.
 
+use std::fmt::Write;
+
 use super::*;
 use crate::scripts::random::sequence::Dice;
 
@@ -15,24 +17,25 @@ fn edit(swarm: &Swarm, dice: &mut Dice, spec: &mut Value) -> String {
         match what {
             "image" => {
                 template["ContainerSpec"]["Image"] =
-                    json!(swarm.image(dice.one(&["app:crash", "app:late", "app:1.1.0", "app:1.2.0"])).1)
+                    json!(swarm.image(dice.one(&["app:crash", "app:late", "app:1.1.0", "app:1.2.0"])).1);
             }
             "crash" => {
-                set_variable(spec, "SIM_BEHAVIOUR", dice.one(&["exit:1", "exit-after:20:1", "no-program", "oneshot"]))
+                set_variable(spec, "SIM_BEHAVIOUR", dice.one(&["exit:1", "exit-after:20:1", "no-program", "oneshot"]));
             }
             "mend" => template["ContainerSpec"]["Env"] = json!(["A=1"]),
             "variable" => set_variable(spec, "A", &number),
             "secret" => template["ContainerSpec"]["Secrets"] = secret(swarm, &format!("pw_{number}")),
             "command" => template["ContainerSpec"]["Args"] = json!([number]),
             "mount" => {
-                template["ContainerSpec"]["Mounts"] = json!([{"Type": "tmpfs", "Target": format!("/m{number}")}])
+                template["ContainerSpec"]["Mounts"] = json!([{"Type": "tmpfs", "Target": format!("/m{number}")}]);
             }
             "limit" => template["Resources"]["Limits"] = json!({"MemoryBytes": (1 << 30) + dice.number(1000)}),
             "reservation" => {
-                template["Resources"]["Reservations"] = json!({"MemoryBytes": dice.one(&[1_u64 << 24, 1 << 44])})
+                template["Resources"]["Reservations"] = json!({"MemoryBytes": dice.one(&[1_u64 << 24, 1 << 44])});
             }
             "constraint" => {
-                template["Placement"]["Constraints"] = json!([dice.one(&["node.labels.a==b", "node.hostname!=node-3"])])
+                template["Placement"]["Constraints"] =
+                    json!([dice.one(&["node.labels.a==b", "node.hostname!=node-3"])]);
             }
             "port" => {
                 let port = json!({"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 80 + dice.number(2), "PublishMode": "host"});
@@ -63,7 +66,7 @@ async fn played(seed: u64) -> (Swarm, usize, String) {
     for _ in 0..=dice.below(3) {
         let mut edited = spec(&swarm, "web").await;
         let (what, wait) = (edit(&swarm, &mut dice, &mut edited), dice.one(&[2, 8, 40, 400]));
-        story += &format!("{what}, {wait} s: {}\n", edited["TaskTemplate"]);
+        writeln!(story, "{what}, {wait} s: {}", edited["TaskTemplate"]).unwrap();
         meddle(&swarm, "web", |spec| *spec = edited);
         pass(wait).await;
     }

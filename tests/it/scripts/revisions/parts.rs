@@ -20,7 +20,7 @@ const BAD: [(&str, Edit); 7] = [
         crash(spec);
     }),
     ("placement constraints", |_, spec| {
-        spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"])
+        spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"]);
     }),
     ("resources", |_, spec| spec["TaskTemplate"]["Resources"] = json!({"Reservations": {"MemoryBytes": 1_u64 << 44}})),
     ("ports", |_, spec| {
@@ -42,6 +42,11 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         let operator = swarm.at("node-1");
         let said = roll_back(&operator, &["web"]).await.exit(0);
         assert!(said.out.contains(words) && !said.out.contains(MARKER), "{}", said.out);
+        let has_no_node = ["placement constraints", "resources", "ports"].contains(&words);
+        assert_eq!(said.out.contains("minute before it replaces"), has_no_node, "{}", said.out);
+        // A port becomes free during the rollback, and the task that lacked it gets a node.
+        let waits = has_no_node && words != "ports";
+        assert_eq!(said.out.contains("an old task that never had a node"), waits, "{}", said.out);
         assert_eq!(spec(&swarm, "web").await, good, "{words}");
         let now = healthy(&swarm, "web").await;
         assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
@@ -85,7 +90,7 @@ async fn without_a_good_task_it_goes_to_the_previous_spec_unless_that_failed() {
             pass(12).await;
         }
         let operator = swarm.at("node-1");
-        let said = roll_back(&operator, &["web"]).await.exit(0);
+        let said = roll_back(&operator, &["web"]).await.exit(i32::from(second.is_some()));
         if second.is_some() {
             assert!(
                 said.out.contains("copy of the revision that worked is gone") && operator.writes().is_empty(),
@@ -96,6 +101,94 @@ async fn without_a_good_task_it_goes_to_the_previous_spec_unless_that_failed() {
             assert!(said.out.contains("nothing shows any more whether the previous spec worked"), "{}", said.out);
             assert_eq!(spec(&swarm, "web").await, good);
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_record_proves_the_previous_spec_after_its_tasks_are_gone() {
+    let swarm = swarm_of(&["web"], 1, ONE_BY_ONE);
+    for value in ["2", "3"] {
+        meddle(&swarm, "web", |spec| set_variable(spec, "A", value));
+        pass(60).await;
+        swarm.at("node-3").run(&["record", "web"]).await.exit(0);
+    }
+    meddle(&swarm, "web", crash);
+    pass(120).await;
+    let said = roll_back(&swarm.at("node-1"), &["web"]).await.exit(0);
+    assert!(said.out.contains("ran here") && !said.out.contains("not-known-to-run"), "{}", said.out);
+    assert_eq!(service(&swarm, "web").await["UpdateStatus"]["State"], "rollback_completed");
+    let listed = swarm.at("node-2").run(&["history", "web"]).await.exit(0).out;
+    assert_eq!(listed.matches("no copy left").count(), 1, "{listed}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollout_whose_tasks_run_is_not_undone_by_default() {
+    let swarm = swarm_of(&["web"], 3, "UpdateConfig = { Parallelism = 1, Delay = 25000000000 }\n");
+    meddle(&swarm, "web", |spec| set_variable(spec, "PASSWORD", "rotated"));
+    pass(9).await;
+    let operator = swarm.at("node-1");
+    let said = roll_back(&operator, &["web"]).await.exit(0);
+    assert!(operator.writes().is_empty() && said.out.contains("--with all"), "{}", said.out);
+    let said = roll_back(&operator, &["web", "--with", "all"]).await.exit(0);
+    assert!(
+        !said.out.contains("nothing to do") && spec(&swarm, "web").await.to_string().contains(MARKER),
+        "{}",
+        said.out
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_only_waited_for_its_restart_proves_nothing() {
+    let swarm = swarm_of(&["web"], 1, "TaskTemplate.RestartPolicy = { Condition = 'any', Delay = 20000000000 }\n");
+    meddle(&swarm, "web", crash);
+    pass(130).await;
+    meddle(&swarm, "web", |spec| set_variable(spec, "SIM_BEHAVIOUR", "exit:2"));
+    for _ in 0..20 {
+        pass(5).await;
+        let told = swarm.at("node-1").run(&["history", "web", "--json"]).await.exit(0).json();
+        assert!(told["revisions"].as_array().unwrap().iter().all(|one| one["result"] != "ran"), "{told:#}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn tasks_with_other_ports_are_counted_as_restarted() {
+    for (is_bad, options, restarts) in
+        [(false, ["--with", "ports"], 2), (true, ["--without", "ports"], 2), (true, ["--with", "ports"], 1)]
+    {
+        let swarm = swarm_of(&["web"], 2, ONE_BY_ONE);
+        meddle(&swarm, "web", |spec| {
+            spec["EndpointSpec"] =
+                json!({"Mode": "vip", "Ports": [{"Protocol": "tcp", "TargetPort": 80, "PublishedPort": 80}]});
+            if is_bad {
+                crash(spec);
+            }
+        });
+        pass(60).await;
+        let before = healthy(&swarm, "web").await;
+        let told =
+            roll_back(&swarm.at("node-1"), &[&["web", "--ack", "--json"][..], &options].concat()).await.exit(0).json();
+        let stayed = (&healthy(&swarm, "web").await & &before).len();
+        assert_eq!(
+            (&told["plan"]["units"][0]["effect"]["restarts"], stayed),
+            (&json!(restarts), 2 - restarts),
+            "{options:?}"
+        );
+        assert_eq!(told["plan"]["findings"].to_string().contains("new-combination"), options[0] == "--without");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_crashing_global_service_has_a_task_to_start_on_each_node() {
+    let swarm = swarm_of(&["web"], 1, "");
+    let global = json!({"Name": "agent", "Mode": {"Global": {}}, "TaskTemplate": spec(&swarm, "web").await["TaskTemplate"],
+        "UpdateConfig": {"Parallelism": 0}});
+    swarm.sim.with(|world| world.create_service(&global, None).unwrap());
+    pass(60).await;
+    meddle(&swarm, "agent", crash);
+    for _ in 0..6 {
+        pass(7).await;
+        let plan = swarm.at("node-1").run(&["rollback", "agent", "--dry-run", "--json"]).await.exit(0).json();
+        assert_eq!(plan["units"][0]["effect"]["restarts"], 3, "{plan:#}");
     }
 }
 

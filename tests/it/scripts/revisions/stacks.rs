@@ -55,7 +55,7 @@ async fn healthy_services_are_not_planned_while_one_crashes_without_a_way_back()
     meddle(&swarm, "shop_b", |spec| set_variable(spec, "SIM_BEHAVIOUR", "exit:2"));
     pass(12).await;
     let operator = swarm.at("node-1");
-    let said = roll_back(&operator, &["shop"]).await.exit(0);
+    let said = roll_back(&operator, &["shop"]).await.exit(1);
     assert!(
         said.out.contains("shop_b") && said.out.contains("is gone") && operator.writes().is_empty(),
         "{}",

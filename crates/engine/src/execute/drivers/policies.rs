@@ -41,7 +41,7 @@ impl ChangeRun {
                     obstacle = Some(format!(
                         "{} still has a temporary update policy: restoring its own {harm}",
                         self.record.plan.steps[at].name
-                    ))
+                    ));
                 }
                 None => self.restore_policy(&step).await?,
             }

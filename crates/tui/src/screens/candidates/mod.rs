@@ -70,7 +70,11 @@ impl CandidatesState {
         let is = |text: &str| self.rows.iter().position(|one| target(one) == text);
         let becomes = |text: &str| self.rows.iter().position(|one| bare(target(one)) == text);
         let chosen = self.chosen.as_deref().and_then(|text| is(text).or_else(|| becomes(text)));
-        let good = || self.rows.iter().position(|one| !one.is_now && one.fared.is_good());
+        let good = || {
+            self.rows
+                .iter()
+                .position(|one| !one.is_now && one.fared.is_good() && !matches!(one.copy, EngineCopy::Lost(_)))
+        };
         chosen.or_else(good).unwrap_or(0)
     }
 
@@ -125,6 +129,7 @@ pub fn about(one: &ClusterState, row: &RollbackCandidate) -> [String; 2] {
     let mut parts = Vec::from_iter(match &row.copy {
         EngineCopy::Unknown => None,
         EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
+        EngineCopy::Lost(_) => Some("the engine has no copy left of this revision".to_owned()),
         EngineCopy::Kept(revision) if revision.difference.is_empty() => Some(revision.id.clone()),
         EngineCopy::Kept(revision) => Some(format!("{}: {}", revision.id, revision.difference)),
     });

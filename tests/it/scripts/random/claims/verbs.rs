@@ -137,7 +137,8 @@ fn never_came_up(truth: &Truth, view: &Value) -> Vec<String> {
     wrong
 }
 
-/// Checks the plan of a rollback without a chosen target: it goes to what ran, and says truly where.
+/// Checks the plan of a rollback without a chosen target: it goes to what ran, and says truly where. Only a failing service goes
+/// to its previous spec without proof, and the plan says so.
 async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
     let plan = operator.run(&["rollback", service, "--dry-run", "--json"]).await.json();
     let mut wrong = Vec::new();
@@ -148,7 +149,9 @@ async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
         let siblings = stage.plot.services.iter().filter(|other| other.group == "database/store");
         let in_sibling = siblings.clone().any(|other| other.name == name)
             && siblings.clone().any(|other| truth.ran(&other.name, to));
-        if !truth.ran(name, to) && !in_sibling {
+        let is_last_resort =
+            warned("not-known-to-run") && unit["reasons"][0].as_str().unwrap().contains("previous spec");
+        if !truth.ran(name, to) && !in_sibling && !is_last_resort {
             wrong.push(format!("rollback {service}: {to} never ran in {name}: {unit}"));
         }
         let fails = truth

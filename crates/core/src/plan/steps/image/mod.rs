@@ -178,9 +178,10 @@ impl Describe for ImageStep {
                 .parts
                 .as_ref()
                 .is_some_and(|all| all.found_in == "previous-spec" && all.list.iter().all(|part| part.is_taken));
-            return match is_previous {
-                true => format!("docker service rollback {}", quoted(&step.name)),
-                false => format!("# no docker command restores only {} of {}", clean(&parts), clean(&step.name)),
+            return if is_previous {
+                format!("docker service rollback {}", quoted(&step.name))
+            } else {
+                format!("# no docker command restores only {} of {}", clean(&parts), clean(&step.name))
             };
         }
         let order = if self.stops_first() { "--update-order stop-first " } else { "" };

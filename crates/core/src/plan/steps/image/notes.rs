@@ -9,7 +9,7 @@ use crate::check::planned_update::one_shot;
 use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
-use crate::plan::duration::batches;
+use crate::plan::duration::{batches, unplaced_wait};
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
 use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
@@ -20,19 +20,25 @@ use crate::time::{age, span};
 /// The place of the note: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
 const PLACE: usize = 2;
 
+/// What a rollback of one service does if it fails.
+const ASKS: &str = "if it fails, the change stops and asks you; nothing is rolled back automatically";
+
 impl Planner<'_> {
     /// Returns the notes of a step that posts an update, the most important first.
     pub(crate) fn notes(&self, service: &Service, target: &EditableFields, step: &ImageStep) -> Vec<String> {
-        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), self.world.tasks(&service.id));
+        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), &*self.tasks_for(service, step));
         let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
         let by_policy = keeps_start_first || self.switches_to_start_first(service);
         let starts_first = step.pace.map_or(by_policy, |pace| pace.start_first);
-        let mut notes = vec![self.tasks_note(subject, target), self.away_note(service, target, starts_first)];
+        let mut notes = vec![self.tasks_note(subject, target, tasks), self.away_note(service, target, starts_first)];
         let effect = super::planning::effect(subject, target, tasks);
         if self.options.rollback.all_at_once {
             notes.extend(step.pace.map(|pace| self.all_at_once_note(service, pace, effect)));
         }
         notes.extend(step.pace.and_then(|pace| pace.note(&service.policy)));
+        if !starts_first && !unplaced_wait(subject, tasks, effect.restarts).is_zero() {
+            notes.push("the engine waits up to a minute before it replaces a task that has no node".to_owned());
+        }
         let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
         notes.extend(end.or_else(|| policy_note(subject, effect.restarts)));
         notes.extend(self.order_note(service, by_policy));
@@ -66,8 +72,8 @@ impl Planner<'_> {
     }
 
     /// Describes which tasks restart, and which stay because they already match the target.
-    fn tasks_note(&self, service: &Service, target: &EditableFields) -> String {
-        let tasks = self.world.tasks(&service.id).iter().filter(|task| task.desired == TaskState::Running);
+    fn tasks_note(&self, service: &Service, target: &EditableFields, all: &[Task]) -> String {
+        let tasks = all.iter().filter(|task| task.desired == TaskState::Running);
         let (stay, go): (Vec<&Task>, Vec<&Task>) =
             tasks.partition(|task| task.state == TaskState::Running && matches_target(task, service, target));
         let hosts = |tasks: &[&Task]| {
@@ -81,7 +87,7 @@ impl Planner<'_> {
                 many => format!(" on {many} nodes"),
             }
         };
-        let effect = super::planning::effect(service, target, self.world.tasks(&service.id));
+        let effect = super::planning::effect(service, target, all);
         let told = |count: u64, one: &str, many: &str| format!("{count} {}", if count == 1 { one } else { many });
         if effect.restarts == 0 && effect.stays == 0 {
             return "no task runs: nothing restarts".to_owned();
@@ -186,6 +192,10 @@ impl Planner<'_> {
                 image.changes_data = does_jump && !image.keeps_image();
             }
         }
+        let earlier = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
+        for note in earlier.flat_map(|unit| &mut unit.notes).filter(|note| *note == ASKS) {
+            "if it fails, the others still follow; nothing is rolled back automatically".clone_into(note);
+        }
         let is_kept = |unit: &&mut Step| unit.image().is_some_and(|image| image.why_kept().is_some());
         let active = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
         // The rollback of a rollback is never automatic.
@@ -199,7 +209,7 @@ impl Planner<'_> {
         let from = service.image();
         let name = digest_of(from).map_or_else(|| short(from), |digest| format!("{}@{}", short(from), digest.short()));
         if self.kind == PlanKind::Rollback {
-            return "if it fails, the change stops and asks you; nothing is rolled back automatically".to_owned();
+            return ASKS.to_owned();
         }
         let past = evidence(self.world, self.group, service, from);
         if past.has_failed() {
@@ -252,7 +262,7 @@ fn policy_note(service: &Service, restarts: u64) -> Option<String> {
     let count = match service.mode {
         ServiceMode::Replicated(0) | ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => return None,
         ServiceMode::Replicated(count) => count,
-        _ => service.desired.unwrap_or(2),
+        _ => service.desired.unwrap_or(2).max(restarts),
     };
     let own = if policy.explicit { "" } else { " (the default)" };
     let on_failure = match policy.on_failure {

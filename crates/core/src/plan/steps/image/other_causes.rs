@@ -2,7 +2,7 @@
 
 use super::ImageStep;
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{RunVerdict, describe_edits, last_good, offered, revisions};
+use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
 use crate::image::{same, short};
 use crate::name_list::plural;
 use crate::plan::planner::Planner;
@@ -127,7 +127,12 @@ fn can_undo(world: &World, service: &Service) -> bool {
 
 /// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
 fn way_out(world: &World, service: &Service, is_posted: bool) -> String {
-    let rollback = format!("`R` (`pinnace rollback {}`) undoes that edit", quoted(&service.name));
+    let all = revisions(world, &GroupKey::of(service), service);
+    let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
+        format!("`R` (`pinnace rollback {}`) undoes that edit", quoted(&service.name))
+    } else {
+        format!("`R` offers to undo that edit (`pinnace rollback {} --with all`)", quoted(&service.name))
+    };
     match (can_undo(world, service), is_posted) {
         (true, true) => format!("{rollback}; after this plan, the engine may have no copy left of what worked"),
         (true, false) => rollback,

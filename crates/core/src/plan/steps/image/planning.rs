@@ -1,5 +1,9 @@
 //! The planning of steps about images: for edited pins, for a redeploy, and for drift.
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use super::pace::{Pace, PaceChoice, PaceMeans};
 use crate::check::ReplacementOrder;
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
@@ -24,6 +28,7 @@ use crate::swarm::{
     EditableFields, FailureAction, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
     UPDATE_POLICY, admits, candidates, member_of, with_image,
 };
+use crate::swarm::{PORTS, UntouchedHash};
 use crate::swarm::{STACK_IMAGE, SpecDifference};
 use crate::{check, pins};
 
@@ -148,7 +153,7 @@ impl Planner<'_> {
         let effect = if action == StepAction::None {
             TaskImpact::default()
         } else {
-            effect(subject, target, self.world.tasks(&service.id))
+            effect(subject, target, &self.tasks_for(service, &image))
         };
         let notes = if action.is_active() { self.notes(service, target, &image) } else { Vec::new() };
         if action.is_active() && effect.stays > 0 && !self.world.knows_history(&service.id) {
@@ -163,6 +168,25 @@ impl Planner<'_> {
             effect,
             ..Step::new(&service.name, action, StepKind::Image(image))
         });
+    }
+
+    /// Returns the tasks of a service as a step meets them. One with other ports than the step leaves is replaced whatever its
+    /// template is, so that counts as another one.
+    pub(super) fn tasks_for(&self, service: &Service, step: &ImageStep) -> Cow<'_, [Task]> {
+        let tasks = self.world.tasks(&service.id);
+        if !service.previous_differs.iter().any(|part| part.path == PORTS) {
+            return tasks.into();
+        }
+        let restores_ports = step.parts.iter().flat_map(|parts| parts.others(true)).any(|part| part.key.path == PORTS);
+        let other = Arc::new(UntouchedHash(PORTS.to_owned()));
+        let has_ports = |task: &Task| (task.created < service.last_update()) == restores_ports;
+        tasks
+            .iter()
+            .map(|task| Task {
+                rest: if has_ports(task) { task.rest.clone() } else { Some(Arc::clone(&other)) },
+                ..task.clone()
+            })
+            .collect()
     }
 
     /// Returns the pace of a rollback, and how it is kept.
@@ -180,7 +204,7 @@ impl Planner<'_> {
         let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
             (CredentialOrigin::Previous, _) => true,
             (CredentialOrigin::Stored, Ok(image)) => {
-                !self.has_login(&image.host) && self.facts.image(&image.text).known().is_some()
+                !self.has_login(&image.host) && (step.keeps_image() || self.facts.image(&image.text).known().is_some())
             }
             _ => false,
         };
@@ -482,6 +506,12 @@ pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task])
     let wanted: Vec<_> = tasks.iter().filter(|task| task.desired == TaskState::Running).collect();
     let count = match service.mode {
         ServiceMode::Replicated(replicas) => replicas,
+        // The engine does not count the tasks of a global service that wait for their restart.
+        ServiceMode::Global => {
+            let nodes: BTreeSet<_> =
+                tasks.iter().filter(|task| task.desired <= TaskState::Running).map(|task| &task.node).collect();
+            service.desired.unwrap_or(0).max(nodes.len() as u64)
+        }
         _ => service.desired.unwrap_or(wanted.len() as u64),
     };
     let running = wanted.iter().filter(|task| task.state == TaskState::Running);

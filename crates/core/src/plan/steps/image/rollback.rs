@@ -59,10 +59,13 @@ impl Planner<'_> {
             // Without a target, an edit of something else may be what the operator wants undone.
             let world = self.world;
             let is_left = |service: &&Service| scope.holds(service) && ways.iter().all(|(one, _)| one.id != service.id);
-            let left = world.members(self.group).filter(is_left);
+            // A service whose way back is gone has said so.
+            let is_said =
+                self.findings.iter().any(|finding| finding.is(Code::NoWayBack) && finding.severity == Severity::Error);
+            let left = world.members(self.group).filter(is_left).filter(|_| !is_said);
             self.findings.extend(left.filter_map(|service| other_edit(world, service, None)));
             if let ([service], []) = (self.in_scope(scope).as_slice(), ways.as_slice()) {
-                self.offer_parts(service);
+                self.offer_parts(scope, service);
             }
             self.join_failing();
         }
@@ -76,7 +79,7 @@ impl Planner<'_> {
     }
 
     /// Lists the parts that changed in a service without an earlier image. None of them is taken unless the operator says so.
-    fn offer_parts(&mut self, service: &Service) {
+    fn offer_parts(&mut self, scope: &Scope, service: &Service) {
         if !self.world.knows_history(&service.id) {
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
@@ -89,12 +92,18 @@ impl Planner<'_> {
         };
         let Some(chosen) = self.choose_parts(service, &way) else { return };
         let is_moot = |finding: &Finding| {
-            finding.subject == service.name && (finding.is(Code::NoWayBack) || finding.is(Code::NothingToDo))
+            let is_its = finding.subject == service.name || !matches!(scope, Scope::Services(_));
+            is_its && [Code::NoWayBack, Code::NothingToDo, Code::OtherEdit].into_iter().any(|code| finding.is(code))
         };
         if chosen.parts.restore.is_some() {
             self.findings.retain(|finding| !is_moot(finding));
         } else if let Some(finding) = self.findings.iter_mut().find(|finding| finding.is(Code::NoWayBack)) {
-            finding.hint = format!("{} changed: `space` (`--with all`) takes that back", chosen.parts.describe(false));
+            let how = if self.options.rollback.image_only {
+                "`--with all` instead of `--image-only`"
+            } else {
+                "`space` (`--with all`)"
+            };
+            finding.hint = format!("{} changed: {how} takes that back", chosen.parts.describe(false));
         }
         let reasons = stays(&chosen.parts).into_iter().collect();
         self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
@@ -138,6 +147,9 @@ impl Planner<'_> {
         let unchecked = if keeps_image { None } else { self.check_image(service, way, &image) };
         self.check_revision(service, way, keeps_image || !unknown);
         reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
+        if way.source == CandidateSource::OldTask && way.revision.is_some() && !service.names.ports.is_empty() {
+            reasons.push("tasks keep no copy of ports: those stay, and a task that had others restarts".to_owned());
+        }
         if way.source == CandidateSource::EnginePrevious {
             // A stack deploy writes the image into a label too.
             let is_listed =

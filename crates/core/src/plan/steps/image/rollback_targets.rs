@@ -81,8 +81,17 @@ impl Planner<'_> {
     }
 
     fn search(&self, service: &Service) -> TargetSearch {
-        let search = if self.options.rollback.image_only { image_way_back } else { way_back };
-        search(self.world, self.facts, self.group, service)
+        let whole = || way_back(self.world, self.facts, self.group, service);
+        if !self.options.rollback.image_only {
+            return whole();
+        }
+        match image_way_back(self.world, self.facts, self.group, service) {
+            TargetSearch::NoneKnown => match whole() {
+                TargetSearch::Found(way) if way.places.image == service.image() => TargetSearch::NoneKnown,
+                other => other,
+            },
+            other => other,
+        }
     }
 
     /// Returns what a healthy service had before the deploy that changed the failing ones; `None` if that did not change it.
@@ -122,7 +131,14 @@ impl Planner<'_> {
                 None => {}
             }
         }
-        if ways.is_empty() && !is_present && self.wants.is_empty() {
+        if ways.is_empty() && is_present {
+            self.findings.push(Finding::new(
+                Severity::Info,
+                Code::NothingToDo,
+                clean(id),
+                "nothing to do: that is the present revision",
+            ));
+        } else if ways.is_empty() && self.wants.is_empty() {
             let finding =
                 Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
             self.findings.push(
@@ -240,21 +256,35 @@ impl Planner<'_> {
             } else {
                 format!("no earlier image is known to have run well in {}", no_way.join(", "))
             };
-            // Both specs and all tasks that are left are of revisions that failed.
-            let is_lost = |service: &Service| {
-                let all = revisions(self.world, self.group, service);
-                all.len() > 1 && all.iter().all(|revision| revision.verdict == RunVerdict::FailedHere)
-            };
-            let hint = match no_way.iter().filter_map(|name| self.world.service_named(name)).any(is_lost) {
-                true => COPY_IS_GONE,
-                false => {
-                    "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run"
-                }
-            };
             let outcome = if others_go { "left out" } else { "nothing to do" };
-            Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(hint)
+            let services = || no_way.iter().filter_map(|name| self.world.service_named(name));
+            let lost = |service: &Service| self.failed_revisions(service).filter(|_| service.previous.is_some());
+            let choose = "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+            match services().filter_map(lost).max() {
+                // Images are in the journal, and other parts are not.
+                Some(true) => {
+                    let severity = if others_go { Severity::Info } else { Severity::Error };
+                    let message =
+                        format!("{outcome}: every revision of {} that the engine still has failed", no_way.join(", "));
+                    Finding::new(severity, Code::NoWayBack, subject, message).hint(COPY_IS_GONE)
+                }
+                Some(false) => {
+                    let hint = format!("{choose}; if more than the image changed, the copy of what worked is gone");
+                    Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(hint)
+                }
+                None => {
+                    Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(choose)
+                }
+            }
         };
         self.findings.push(finding);
+    }
+
+    /// Returns whether the revisions of a service differ in more than their images, if all of them failed.
+    fn failed_revisions(&self, service: &Service) -> Option<bool> {
+        let all = revisions(self.world, self.group, service);
+        let present = all.first().filter(|_| all.iter().all(|revision| revision.verdict == RunVerdict::FailedHere))?;
+        Some(all.iter().any(|revision| present.has_other_parts(revision)))
     }
 
     /// Joins the findings about chosen services without a way back into one; `others_go` is set if others have one.

@@ -57,7 +57,8 @@ impl Planner<'_> {
             origin_failed: present.verdict != RunVerdict::Ran && is_failing(self.world, service, present),
         });
         let is_source = taken.len() == differences.len() && same(image, &source.places.image);
-        let has_run = all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
+        let keeps_ports = differences.iter().any(|one| one.key.path == PORTS && !is_taken(one.key));
+        let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
         let found_in = source.source.label().to_owned();
         let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
         self.check_parts(service, &parts, is_source || has_run);
@@ -117,7 +118,8 @@ impl Planner<'_> {
                 if !fact.answered() {
                     self.wants.insert(query);
                 }
-                (fact.known() == Some(&false)).then(|| format!("the {} {name} was removed", kind.word()))
+                (fact.known() == Some(&false))
+                    .then(|| format!("the {} {name} was removed (a new one of that name is another one)", kind.word()))
             }
             PartReference::Network(id) => {
                 let name = self.world.network_name(id);
