@@ -225,7 +225,7 @@ impl ServiceObservation<'_> {
         }
     }
 
-    /// Returns whether a task is held back for the one before it in its slot, which never ran.
+    /// Returns whether the engine's rollback holds a task back for the one before it in its slot, which never ran.
     fn follows_unplaced(&self, task: &Task) -> bool {
         let earlier =
             || self.tasks.iter().filter(|old| old.created < task.created && share_slot(self.service, old, task));

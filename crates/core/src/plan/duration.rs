@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Plan, Step, StepKind};
 use crate::check::planned_update::one_shot;
-use crate::swarm::{Service, Task, TaskState, UpdatePolicy};
+use crate::swarm::{Service, UpdatePolicy};
 use crate::time::span;
 use crate::world::World;
 
@@ -17,14 +17,6 @@ const START: Duration = Duration::from_secs(1);
 pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
     let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
     u32::try_from(tasks.div_ceil(at_once)).unwrap_or(u32::MAX)
-}
-
-/// Returns the time that a stop-first rollout of so many tasks waits for old ones that never had a node.
-pub(super) fn unplaced_wait(service: &Service, tasks: &[Task], restarts: u64) -> Duration {
-    let unplaced =
-        tasks.iter().filter(|task| task.desired <= TaskState::Running && task.is_unplaced() && !task.error.is_empty());
-    let count = if service.policy.start_first { 0 } else { restarts.min(unplaced.count() as u64) };
-    Task::UNPLACED_STOP.saturating_mul(batches(&service.policy, count))
 }
 
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
@@ -42,7 +34,6 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
     let monitor = if is_watched { policy.monitor } else { START };
     batch
         .saturating_mul(batches)
-        .saturating_add(unplaced_wait(service, world.tasks(&service.id), step.effect.restarts))
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
         .saturating_add(monitor)
 }

@@ -56,12 +56,13 @@ pub struct Task {
 }
 
 impl Task {
-    /// How long the engine waits for the stop of a task that has no node, which nobody reports (61 s on 28.5).
-    pub(crate) const UNPLACED_STOP: std::time::Duration = std::time::Duration::from_secs(60);
+    /// How long the engine's rollback waits for the stop of a task that has no node (61 s on 28.5). An update ends such a task at
+    /// once, because it raises the version of the spec.
+    pub(crate) const UNPLACED_STOP: Duration = Duration::from_secs(60);
 
-    /// Returns whether the task has not got past the search for a node.
+    /// Returns whether the task was refused by every node.
     pub(crate) fn is_unplaced(&self) -> bool {
-        self.state <= TaskState::Pending
+        self.state == TaskState::Pending && !self.error.is_empty()
     }
 
     /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.

@@ -42,11 +42,9 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         let operator = swarm.at("node-1");
         let said = roll_back(&operator, &["web"]).await.exit(0);
         assert!(said.out.contains(words) && !said.out.contains(MARKER), "{}", said.out);
+        // That would wait a minute for a task without a node.
         let has_no_node = ["placement constraints", "resources", "ports"].contains(&words);
-        assert_eq!(said.out.contains("minute before it replaces"), has_no_node, "{}", said.out);
-        // A port becomes free during the rollback, and the task that lacked it gets a node.
-        let waits = has_no_node && words != "ports";
-        assert_eq!(said.out.contains("an old task that never had a node"), waits, "{}", said.out);
+        assert!(!(has_no_node && said.out.contains("Docker's own rollback")), "{}", said.out);
         assert_eq!(spec(&swarm, "web").await, good, "{words}");
         let now = healthy(&swarm, "web").await;
         assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
@@ -56,6 +54,16 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         let events = operator.run(&["events"]).await.exit(0).out;
         assert!(!events.contains("docker service rollback"), "{events}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_whose_task_finds_no_node_goes_back_without_the_minute_of_dockers_rollback() {
+    let swarm = swarm_of(&["web"], 2, ONE_BY_ONE);
+    meddle(&swarm, "web", |spec| BAD[4].1(&swarm, spec));
+    pass(60).await;
+    let began = tokio::time::Instant::now();
+    roll_back(&swarm.at("node-1"), &["web"]).await.exit(0);
+    assert!(began.elapsed().as_secs() < 30, "{:?} on the simulated clock", began.elapsed());
 }
 
 #[tokio::test(start_paused = true)]

@@ -313,7 +313,11 @@ mod tests {
         let (waits, stuck) = updating(task("2", NEW, TaskState::Starting, 5));
         assert!(!stuck && waits.contains("starting on a; its health check"), "{waits}");
         let ready = Task { desired: TaskState::Ready, ..task("2", NEW, TaskState::Ready, 5) };
-        assert!(updating(ready).0.ends_with("is waiting for an old task to stop"));
+        assert!(updating(ready.clone()).0.ends_with("is waiting for an old task to stop"));
+        let refused = Task { error: "no suitable node".into(), ..task("12", "r/pg:old", TaskState::Pending, 900) };
+        let tasks = vec![up()[0].clone(), ready, Task { desired: TaskState::Shutdown, ..refused }];
+        let (waits, stuck) = Scene::of(Some(UpdateState::Updating), tasks).waits();
+        assert!(!stuck && waits.ends_with("waits a minute for an old task that never had a node"), "{waits}");
     }
 
     #[test]

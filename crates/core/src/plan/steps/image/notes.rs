@@ -9,7 +9,7 @@ use crate::check::planned_update::one_shot;
 use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
-use crate::plan::duration::{batches, unplaced_wait};
+use crate::plan::duration::batches;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
 use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
@@ -36,9 +36,6 @@ impl Planner<'_> {
             notes.extend(step.pace.map(|pace| self.all_at_once_note(service, pace, effect)));
         }
         notes.extend(step.pace.and_then(|pace| pace.note(&service.policy)));
-        if !starts_first && !unplaced_wait(subject, tasks, effect.restarts).is_zero() {
-            notes.push("the engine waits up to a minute before it replaces a task that has no node".to_owned());
-        }
         let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
         notes.extend(end.or_else(|| policy_note(subject, effect.restarts)));
         notes.extend(self.order_note(service, by_policy));

@@ -200,6 +200,9 @@ impl Planner<'_> {
         // A one-shot that has run has no tasks to replace.
         let pace =
             Pace::of(service, choice).filter(|_| !one_shot::has_finished(service, self.world.tasks(&service.id)))?;
+        // See `Task::UNPLACED_STOP`.
+        let is_slow =
+            self.world.tasks(&service.id).iter().any(|task| task.desired <= TaskState::Running && task.is_unplaced());
         // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
         let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
             (CredentialOrigin::Previous, _) => true,
@@ -208,7 +211,7 @@ impl Planner<'_> {
             }
             _ => false,
         };
-        Some(pace.with_means(service, || is_previous_spec(service, target, step) && keeps_login()))
+        Some(pace.with_means(service, || !is_slow && is_previous_spec(service, target, step) && keeps_login()))
     }
 
     /// Returns the nodes that the step's tasks may run on; empty before the service's task history is
