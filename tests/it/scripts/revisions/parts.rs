@@ -5,7 +5,7 @@ use super::*;
 type Edit = fn(&Swarm, &mut Value);
 
 /// Deploys that break a service, each with the words for what it changed.
-const BAD: [(&str, Edit); 7] = [
+const BAD: [(&str, Edit); 8] = [
     ("SIM_BEHAVIOUR", |_, spec| crash(spec)),
     ("PASSWORD", |_, spec| {
         set_variable(spec, "PASSWORD", &format!("new-{MARKER}"));
@@ -20,6 +20,10 @@ const BAD: [(&str, Edit); 7] = [
         crash(spec);
     }),
     ("placement constraints", |_, spec| {
+        spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"]);
+    }),
+    ("with the earlier placement constraints", |swarm, spec| {
+        container(spec)["Image"] = json!(swarm.image("app:1.1.0").1);
         spec["TaskTemplate"]["Placement"]["Constraints"] = json!(["node.labels.disk==ssd"]);
     }),
     ("resources", |_, spec| spec["TaskTemplate"]["Resources"] = json!({"Reservations": {"MemoryBytes": 1_u64 << 44}})),

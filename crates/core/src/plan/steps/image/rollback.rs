@@ -144,7 +144,11 @@ impl Planner<'_> {
         let is_update =
             way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));
         let keeps_image = chosen.is_some() && places.image == service.image();
-        let unchecked = if keeps_image { None } else { self.check_image(service, way, &image) };
+        // The image has to fit the nodes that the service may use afterwards, and the data that it has now.
+        let placed =
+            chosen.as_ref().map(|one| Service { constraints: one.result.constraints.clone(), ..service.clone() });
+        let unchecked =
+            if keeps_image { None } else { self.check_image(placed.as_ref().unwrap_or(service), way, &image) };
         self.check_revision(service, way, keeps_image || !unknown);
         reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
         if way.source == CandidateSource::OldTask && way.revision.is_some() && !service.names.ports.is_empty() {
