@@ -4,13 +4,13 @@ import os
 import statistics
 import subprocess
 import time
-from collections.abc import Callable
 
-from benchmark.figures import OPTIONS, ROOT, by_turns, duration, ratio_of, row
+from benchmark.figures import OPTIONS, ROOT, duration, ratio_of, row
 from benchmark.programs import environment
 
 REPLICAS = 6
 DELAY = "20s"
+SETTLE = 10
 
 
 def docker(*command: str) -> str:
@@ -29,23 +29,30 @@ def wait_until_all_run(service: str, image: str) -> None:
     raise TimeoutError(f"{service} does not run {image}")
 
 
-def timed(good: str, bad: str, command: Callable[[str], list[str]]) -> float:
-    """Deploys a bad image that keeps running, and returns the seconds from the start of a command until all tasks run the good one."""
-    service = f"bench-{os.getpid()}-{time.monotonic_ns()}"
-    docker("service", "create", "-q", "--name", service, "--replicas", str(REPLICAS), "--update-delay", DELAY, good)
+def turn(good: str, bad: str, commands: dict[str, list[str]]) -> dict[str, float]:
+    """Deploys a bad image that keeps running to a service for each command; returns the seconds that each takes until all tasks run the good one."""
+    services = {name: f"bench-{os.getpid()}-{time.monotonic_ns()}" for name in commands}
+    env = environment(os.environ["DOCKER_HOST"].removeprefix("unix://"))
+    times = {}
     try:
-        # A task proves its image after ten seconds.
-        time.sleep(11)
-        docker("service", "update", "-d", "--image", bad, service)
-        wait_until_all_run(service, bad)
-        begun = time.monotonic()
-        with subprocess.Popen(command(service), env=environment(os.environ["DOCKER_HOST"].removeprefix("unix://")), stdout=subprocess.DEVNULL) as child:
-            wait_until_all_run(service, good)
-            took = time.monotonic() - begun
-        assert child.returncode == 0, f"{command(service)}: exit code {child.returncode}"
-        return took
+        for service in services.values():
+            docker("service", "create", "-q", "--name", service, "--replicas", str(REPLICAS), "--update-delay", DELAY, good)
+        # A record proves an image that has run for the settle time.
+        time.sleep(SETTLE)
+        for service in services.values():
+            subprocess.run([OPTIONS.program, "record", service], env=env, check=True, stdout=subprocess.DEVNULL)
+            docker("service", "update", "-d", "--image", bad, service)
+        for service in services.values():
+            wait_until_all_run(service, bad)
+        for name, service in services.items():
+            begun = time.monotonic()
+            with subprocess.Popen([*commands[name], service], env=env, stdout=subprocess.DEVNULL) as child:
+                wait_until_all_run(service, good)
+                times[name] = time.monotonic() - begun
+            assert child.returncode == 0, f"{commands[name]}: exit code {child.returncode}"
+        return times
     finally:
-        docker("service", "rm", service)
+        docker("service", "rm", *services.values())
 
 
 def rollbacks() -> list[object]:
@@ -54,11 +61,9 @@ def rollbacks() -> list[object]:
     for image in (good, bad):
         subprocess.run([os.path.join(ROOT, "tests/lab/images.py"), "push", image, "--behaviour", "sleep"], check=True, stdout=subprocess.DEVNULL)
     verb = [OPTIONS.program, "rollback", "--settle", "0"]
-    times = by_turns({
-        "docker": lambda: timed(good, bad, lambda service: ["docker", "service", "rollback", "-d", service]),
-        "": lambda: timed(good, bad, lambda service: [*verb, service]),
-        ", `--all-at-once`": lambda: timed(good, bad, lambda service: [*verb, "--all-at-once", service]),
-    }, turns=min(OPTIONS.turns, 2))
+    commands = {"docker": ["docker", "service", "rollback", "-d"], "": verb, ", `--all-at-once`": [*verb, "--all-at-once"]}
+    turns = [turn(good, bad, commands) for _ in range(min(OPTIONS.turns, 2))]
+    times = {name: [one[name] for one in turns] for name in commands}
     rival = times.pop("docker")
     return [row(f"Rollback of {REPLICAS} replicas with an update delay of {DELAY}{option}, until all run", duration(statistics.median(ours)),
                 f"`docker service rollback` {duration(statistics.median(rival))}", ratio_of(ours, rival)) for option, ours in times.items()]
