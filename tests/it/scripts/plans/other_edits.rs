@@ -208,7 +208,7 @@ async fn healthy(swarm: &Swarm) -> usize {
 #[tokio::test(start_paused = true)]
 async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
     let first = random::number("PINNACE_SEED").unwrap_or(0);
-    let worlds = random::number("PINNACE_WORLDS").unwrap_or(30);
+    let worlds = random::number("PINNACE_WORLDS").unwrap_or(60);
     let (mut applied, mut refused) = (0, 0);
     for seed in first..first + worlds {
         let mut dice = Dice(seed);
@@ -239,5 +239,5 @@ async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
         let (after, wanted) = (healthy(&swarm).await, usize::try_from(wanted.as_u64().unwrap()).unwrap());
         assert!(after >= before.min(wanted), "seed {seed}: {before} became {after}\n{policy}{story:#?}\n{}", said.out);
     }
-    assert!(worlds < 30 || (applied >= 5 && refused >= 5), "{applied} applied, {refused} refused");
+    assert!(worlds < 60 || (applied >= 5 && refused >= 5), "{applied} applied, {refused} refused");
 }
