@@ -95,12 +95,27 @@ pub struct PlanArgs {
     /// Stop old tasks before new ones start, in start-first services with a writable mount or a host port; this changes their update policy permanently
     #[arg(long, conflicts_with = "start_first")]
     pub stop_first: bool,
-    /// Override an error that rests on a guess from names; the reason of the change records it
+    /// Override an error that rests on a guess from names, or accept the risk to a database; the reason of the change records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name))]
     pub allow: Vec<String>,
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
+    /// Who updates a database of pgEdge; through its control plane, pins last, and without an edit, what runs does
+    #[arg(long, value_enum, value_name = "WHO")]
+    pub via: Option<ViaArg>,
+    /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
+    #[arg(long, value_name = "FILE")]
+    pub spec: Option<PathBuf>,
+}
+
+/// Who updates the services of a database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ViaArg {
+    /// pinnace itself (default)
+    Direct,
+    /// The control plane of pgEdge, 0.10 or newer
+    ControlPlane,
 }
 
 /// The options of a rollback: what goes back, and how fast.
@@ -150,6 +165,8 @@ impl PlanArgs {
             || self.stop_first
             || !self.order.is_empty()
             || !self.allow.is_empty()
+            || self.via.is_some()
+            || self.spec.is_some()
     }
 }
 
@@ -245,6 +262,9 @@ pub enum Verb {
     Status {
         /// Show only this group
         group: Option<String>,
+        /// Ask Patroni where its port is not published, by exec or a short job
+        #[arg(long)]
+        ask: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
@@ -756,6 +776,9 @@ pub struct NodeArgs {
     /// Host name of a node, or its id or the beginning of it; several nodes are changed one after another
     #[arg(value_name = "NODE", required = true)]
     pub nodes: Vec<String>,
+    /// Stop the primary of a database although no replica can take over; the reason of the change records it
+    #[arg(long, value_name = "CODE", value_parser = [Code::NoReplicaStreams.name()], help_heading = "Plan")]
+    pub allow: Vec<String>,
     /// Print the plan, and do not apply it
     #[arg(long, help_heading = "Output")]
     pub dry_run: bool,

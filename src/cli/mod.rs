@@ -127,7 +127,7 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Console(shown) => Box::pin(console(stage, shown.record)).await,
         Verb::Demo(shown) => Box::pin(demo::run(&stage.common, shown.record)).await,
         Verb::Replay { file } => replay::run(&stage.out, &file).await,
-        Verb::Status { group, json } => status::run(stage, group.as_deref(), json).await,
+        Verb::Status { group, ask, json } => status::run(stage, group.as_deref(), ask, json).await,
         Verb::Logs(args) => Box::pin(logs::run(stage, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(stage, &asked)).await,
         Verb::Why(asked) => why::run(stage, &asked.target, asked.json).await,

@@ -190,7 +190,8 @@ impl Out {
         let mut rows = Vec::new();
         for (at, step) in plan.steps.iter().enumerate() {
             let to = if step.action == StepAction::None { step.values(short).from } else { edit(step) };
-            let why = step.reasons.join("; ");
+            let role = step.role().map(|role| role.label().to_owned());
+            let why = role.into_iter().chain(step.reasons.clone()).collect::<Vec<_>>().join("; ");
             rows.push(vec![
                 format!("{:>3}", at + 1),
                 plan.action_label(step).to_owned(),
@@ -201,7 +202,8 @@ impl Out {
                 why,
             ]);
         }
-        for (line, step) in aligned(&rows).iter().zip(&plan.steps) {
+        for (at, (line, step)) in aligned(&rows).iter().zip(&plan.steps).enumerate() {
+            plan.prelude(at).iter().for_each(|line| self.line(&format!("     {line}")));
             self.line(line);
             self.table(&step.parts().iter().map(part).collect::<Vec<_>>());
         }

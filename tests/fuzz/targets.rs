@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use pinnace::console::player::Player;
 use pinnace::console::screen_recording::ScreenRecording;
+use pinnace_core::databases::control_plane::{Answers, DatabaseSpec, ManagedDatabase};
+use pinnace_core::databases::patroni;
 use pinnace_core::finding::Code;
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::StoredConfig;
@@ -29,12 +31,13 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("keymap", &["keymaps"], keymap),
     ("filter", &[], filter),
     ("plan", &[], saved_plan),
-    ("journal", &["tests/journal/v1", "tests/journal/v2"], journal),
+    ("journal", &["tests/journal/v1", "tests/journal/v2", "tests/journal/v3"], journal),
     ("engine", &["tests/captures"], answers::engine),
     ("manifest", &[], answers::manifest),
     ("image-config", &[], answers::image_config),
     ("registry", &[], answers::registry),
     ("packages", &[], packages),
+    ("databases", &[], databases),
     ("recording", &[], recording),
 ];
 
@@ -92,6 +95,55 @@ fn keymap(data: &[u8]) {
 fn packages(data: &[u8]) {
     for package in Package::read_all(data).unwrap_or_default() {
         assert!(!format!("{}{}", package.name, package.version).contains('\x1b'), "{package:?}");
+    }
+}
+
+/// Reads a list of Patroni's replies, or the control plane's answers with a spec file.
+fn databases(data: &[u8]) {
+    let Ok(value) = serde_json::from_slice::<serde_json::Value>(data) else { return };
+    let at = pinnace_core::time::Time::default();
+    let seen = |(nth, reply): (usize, patroni::Reply)| {
+        let name = format!("pg-{nth}");
+        let service = patroni::MemberService {
+            id: name.as_str().into(),
+            member: name.clone(),
+            name,
+            is_certain: true,
+            published: None,
+            access: patroni::Access::default(),
+        };
+        patroni::Seen {
+            service,
+            task: Some(String::new()),
+            node: None,
+            hosts: Vec::new(),
+            reply: Some(reply),
+            log: Vec::new(),
+        }
+    };
+    let replies: Vec<patroni::Reply> = serde_json::from_value(value.clone()).unwrap_or_default();
+    let seen: Vec<_> = replies.into_iter().enumerate().map(seen).collect();
+    let survey = patroni::survey(&seen, patroni::Source::Port, None, at);
+    for one in &seen {
+        let (cluster, member) = survey.find(&one.service.id).unwrap();
+        assert!(
+            member.role() == "primary"
+                || member.streams == Some(true)
+                || matches!(cluster.gate(&one.service.id, None), patroni::Gate::Waits(_))
+        );
+    }
+    let answers = Answers {
+        version: &value["version"],
+        database: &value["database"],
+        tasks: &value["tasks"],
+        hosts: &value["hosts"],
+    };
+    if let Ok(managed) = ManagedDatabase::read(answers, Some(Ok(value["file"].clone())), at) {
+        let posted = DatabaseSpec::of(&value["database"]).unwrap().request(&managed.layout);
+        for list in ["nodes", "services"] {
+            let count = |spec: &serde_json::Value| spec["spec"][list].as_array().map(Vec::len);
+            assert_eq!(count(&posted), count(&value["database"]));
+        }
     }
 }
 

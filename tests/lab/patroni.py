@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A stack with three members of a real Patroni cluster (pg-1 to pg-3, one on each node) and its etcd, on the lab."""
 import argparse
+import contextlib
 import json
 import os
 import subprocess
@@ -31,11 +32,11 @@ def wait_for(what: str, holds: Callable[[], object]) -> None:
 
 def rest(stack: str, member: int, *request: str) -> str:
     """Asks a member from within its container; empty if it does not answer."""
-    try:
-        container = docker("ps", "-q", "--filter", f"label=com.docker.swarm.service.name={stack}_pg-{member}", node=member).strip()
-        return docker("exec", container, "curl", "-sm", "40", "-u", "patroni:rest-password", *request[1:], f"localhost:8008{request[0]}", node=member)
-    except subprocess.CalledProcessError:
-        return ""
+    for node in (member, *MEMBERS):
+        for container in docker("ps", "-q", "--filter", f"label=com.docker.swarm.service.name={stack}_pg-{member}", node=node).split():
+            with contextlib.suppress(subprocess.CalledProcessError):
+                return docker("exec", container, "curl", "-sm", "40", "-u", "patroni:rest-password", *request[1:], f"localhost:8008{request[0]}", node=node)
+    return ""
 
 
 def state(stack: str) -> dict[str, Any]:
@@ -77,9 +78,9 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
                        f"--election-timeout 5000 --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{name}:2380 "
                        f"--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{name}:2379"} for node, name in enumerate(etcds, 1)}
     for node in MEMBERS:
-        member = services[f"pg-{node}"] = service(f"pg-{node}", node)
+        member = services[f"pg-{node}"] = service(f"pg-{node}", max(node, 2) if options.away else node)
         member["environment"] = [f"NAME=pg-{node}", f"SCOPE={stack}", "ETCD=" + ",".join(f"{name}:2379" for name in etcds), *options.env]
-        member["volumes"] = ["data:/var/lib/postgresql/data"]
+        member["volumes"] = [f"data-{node}:/var/lib/postgresql/data"]
         if options.port:
             member["ports"] = [{"target": 8008, "published": options.port, "mode": "host"}]
         if not options.no_health:
@@ -87,7 +88,7 @@ def up(stack: str, options: argparse.Namespace) -> dict[str, str]:
         if options.password:
             member["secrets"] = ["rest"]
             member["deploy"]["labels"] = {"pinnace.patroni": f"secret={stack}_rest"}
-    file = {"version": "3.8", "services": services, "networks": {"net": {"attachable": True}}, "volumes": {"data": {}}}
+    file = {"version": "3.8", "services": services, "networks": {"net": {"attachable": True}}, "volumes": {f"data-{node}": {} for node in MEMBERS}}
     if options.password:
         docker("secret", "create", "--label", f"com.docker.stack.namespace={stack}", f"{stack}_rest", "-", given="rest-password")
         file["secrets"] = {"rest": {"external": True, "name": f"{stack}_rest"}}
@@ -116,7 +117,7 @@ def down(stack: str) -> None:
     docker("stack", "rm", stack)
     for node in MEMBERS:
         wait_for("the end of the containers", lambda node=node: not docker("ps", "-aq", "--filter", f"label=com.docker.stack.namespace={stack}", node=node))  # type: ignore[misc]
-        docker("volume", "rm", "-f", f"{stack}_data", node=node)
+        docker("volume", "rm", "-f", *(f"{stack}_data-{member}" for member in MEMBERS), node=node)
 
 
 def parser() -> argparse.ArgumentParser:
@@ -126,6 +127,7 @@ def parser() -> argparse.ArgumentParser:
     line.add_argument("stack")
     line.add_argument("member", type=int, nargs="?", default=1, help="for lead: the new primary")
     line.add_argument("--port", type=int, help="publish the REST API on each node")
+    line.add_argument("--away", action="store_true", help="no member on node-1, so that only a job reaches them from there")
     line.add_argument("--no-health", action="store_true", help="no health check")
     line.add_argument("--password", action="store_true", help="protect the REST API with a password from a secret")
     line.add_argument("--patroni-4", action="store_true")

@@ -9,6 +9,7 @@ mod base_system;
 pub mod change;
 pub mod check;
 pub mod contract;
+pub mod databases;
 pub mod export;
 pub mod finding;
 pub mod fuzzy;

@@ -2,6 +2,7 @@
 
 mod call_health;
 mod connection;
+mod databases;
 mod degradation;
 mod former_services;
 mod health_table;
@@ -33,6 +34,7 @@ use crate::swarm::{
 
 pub use call_health::{AnswerTimes, CallHealth, FailedWrite, SlowAnswers};
 pub use connection::{ConnectionState, EngineInfo};
+pub use databases::Membership;
 pub use degradation::{CutOff, Degradation};
 pub(crate) use former_services::NodeEdit;
 pub(crate) use former_services::{FormerService, Removal};
@@ -64,6 +66,7 @@ pub struct World {
     former: FormerServices,
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
+    databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: BTreeMap<String, GroupHistory>,
     /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
@@ -92,7 +95,9 @@ impl World {
             self.heard = Some(now);
         }
         let mut groups = BTreeSet::new();
+        let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
         let touched = match seen {
+            Observation::Database(group, report) => self.take_report(group, report),
             Observation::Link(_) | Observation::Calls(_) | Observation::Engine(_) | Observation::RefusedSwarm(_) => {
                 self.apply_connection(seen);
                 return BTreeSet::new();
@@ -136,6 +141,9 @@ impl World {
             }
         };
         groups.append(&mut self.judge_all(&touched, now));
+        if has_specs {
+            self.note_databases(&touched, &groups);
+        }
         groups
     }
 
@@ -223,6 +231,7 @@ impl World {
             members.sort_by_cached_key(|service| (member_of(service), &service.name));
             self.groups.insert(group, members.iter().map(|service| service.id.clone()).collect());
         }
+        self.find_databases(&self.database_groups().cloned().collect());
         self.count_all_missing();
     }
 

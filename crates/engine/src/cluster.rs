@@ -15,6 +15,7 @@ use crate::version_manifest::VersionManifestLoader;
 use pinnace_core::journal::local_log::{LocalEvent, external_events};
 use pinnace_core::journal::{ExternalEvent, unknown_events};
 use pinnace_core::registry::LookupError;
+use pinnace_core::settings::ControlPlaneSettings;
 
 /// The networks that every engine declares insecure, used when the engine does not answer (moby,
 /// `registry/config.go`).
@@ -30,6 +31,8 @@ pub struct Cluster {
     pub(crate) resolver: Arc<EngineFallbackResolver>,
     /// The source of the version manifest.
     pub(crate) versions: VersionManifestLoader,
+    /// How the control plane of its databases is reached, if that is configured.
+    pub(crate) control_plane: Option<ControlPlaneSettings>,
     registries: Arc<LazyRegistry>,
     state: Option<PathBuf>,
 }
@@ -47,7 +50,7 @@ impl Cluster {
         let journal = Journal::new(docker.clone());
         let registries = LazyRegistry { credentials, settings: RegistrySettings::default(), client: OnceCell::new() };
         let (resolver, versions) = (Arc::default(), VersionManifestLoader::default());
-        Self { docker, journal, resolver, versions, registries: Arc::new(registries), state: None }
+        Self { docker, journal, resolver, versions, control_plane: None, registries: Arc::new(registries), state: None }
     }
 
     /// Makes the handle of the cluster behind an engine, with a registry client that the caller has made.
@@ -68,6 +71,12 @@ impl Cluster {
     pub fn with_local_journal(self) -> Self {
         let Some(state) = self.state.clone() else { return self };
         Self { journal: Journal::on_disk(self.docker.clone(), state), ..self }
+    }
+
+    /// Sets how pgEdge's control plane is reached.
+    #[must_use]
+    pub fn with_control_plane(self, settings: Option<&ControlPlaneSettings>) -> Self {
+        Self { control_plane: settings.cloned(), ..self }
     }
 
     /// Sets the source of the version manifest.

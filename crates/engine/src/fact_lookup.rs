@@ -135,7 +135,12 @@ impl Cluster {
                     world.apply(seen, self.docker.clock().now());
                 }
             }
-            Answer::Learned(learned) => facts.take(learned),
+            Answer::Learned(learned) => {
+                if let Some(seen) = Observation::of_fact(&learned) {
+                    world.apply(seen, self.docker.clock().now());
+                }
+                facts.take(learned);
+            }
         };
         for answer in reads.buffered(AT_ONCE).collect::<Vec<_>>().await {
             take(answer?);
@@ -184,6 +189,10 @@ impl Cluster {
             FactQuery::Packages(text) => learned(FactUpdate::Packages(text.clone(), self.packages(text).await)),
             FactQuery::Tags(text) => learned(FactUpdate::Tags(text.clone(), self.tags(text).await)),
             FactQuery::Engine(text) => learned(FactUpdate::Engine(text.clone(), self.engine(text).await)),
+            FactQuery::Database(query) => {
+                let report = Box::pin(self.database_report(query)).await;
+                learned(FactUpdate::Database(query.clone(), Arc::new(report), self.docker.clock().now()))
+            }
             FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
             FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
             FactQuery::Secret { kind, id, .. } => {

@@ -6,6 +6,7 @@
 pub mod clock;
 pub mod cluster;
 pub mod credentials;
+mod databases;
 pub mod docker;
 pub mod execute;
 mod fact_lookup;

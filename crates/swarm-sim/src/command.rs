@@ -27,6 +27,9 @@ pub struct Options {
     /// Address that the registry listens on
     #[arg(long, value_name = "ADDR")]
     pub registry: Option<String>,
+    /// Address that pgEdge's control plane listens on, if the scenario has one
+    #[arg(long, value_name = "ADDR")]
+    pub control_plane: Option<String>,
     /// TOML file that describes the world and its faults
     #[arg(long, value_name = "FILE", conflicts_with_all = ["services", "nodes", "tasks"])]
     pub scenario: Option<PathBuf>,
@@ -79,7 +82,10 @@ pub async fn run(options: &Options) -> Result<(), CommandError> {
         done.map_err(|refusal| error(format!("the scenario: {}", refusal.message), MEND))?;
     }
     let cannot = |place: &str, why: &std::io::Error| {
-        error(format!("cannot listen at {place}: {why}"), "name another place with --socket or --registry")
+        error(
+            format!("cannot listen at {place}: {why}"),
+            "name another place with --socket, --registry or --control-plane",
+        )
     };
     let socket = options.socket.display().to_string();
     listen_unix(Arc::clone(&sim), ServerKind::Engine(None), &options.socket).map_err(|why| cannot(&socket, &why))?;
@@ -90,6 +96,12 @@ pub async fn run(options: &Options) -> Result<(), CommandError> {
         let listening = listen_tcp(Arc::clone(&sim), ServerKind::Registry(only), address).await;
         let (at, _) = listening.map_err(|why| cannot(address, &why))?;
         print(&format!("registry {at} for {}", registries.join(", ")))?;
+    }
+    if let Some(address) = &options.control_plane {
+        let (at, _) = listen_tcp(Arc::clone(&sim), ServerKind::ControlPlane, address)
+            .await
+            .map_err(|why| cannot(address, &why))?;
+        print(&format!("control plane http://{at}"))?;
     }
     print(&format!("ready after {} ms", began.elapsed().as_millis()))?;
     signalled().await;

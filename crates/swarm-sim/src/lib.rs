@@ -11,6 +11,7 @@
 mod background_activity;
 mod clock;
 pub mod command;
+mod control_plane_api;
 mod demo;
 mod engine_api;
 mod faults;
@@ -38,7 +39,7 @@ pub use synthetic::{WorldSize, world as synthetic_world};
 pub use world::images::{Behaviour, Manifest, OCI_INDEX, OCI_MANIFEST, Recipe, digest, reference};
 pub use world::model::{Config, Nanos, Node, RolloutPhase, Service};
 pub use world::time::parse as parse_time;
-pub use world::{ConfigOrSecret, Engine, ServiceUpdate, Spec, World, edit_service};
+pub use world::{ConfigOrSecret, Engine, Patroni, ServiceUpdate, Spec, World, edit_service};
 
 /// A world with a running clock and its faults.
 #[derive(Debug)]

@@ -38,6 +38,18 @@
 //! kind = "daemon-gone"
 //! ```
 //!
+//! # Databases
+//!
+//! A service with the variable `PATRONI_SCOPE` is a member of a Patroni cluster. pgEdge's control plane has a database for each
+//! label `pgedge.database.id`:
+//!
+//! ```toml
+//! [control_plane]
+//! version = "v0.10.0"
+//! manifest = { "17.9" = "10.0.0.1:5000/pgedge-postgres:17.9-spock5.0.6-standard-2" }
+//! spec.storefront = { memory = "2GiB" }
+//! ```
+//!
 //! # The history of a world
 //!
 //! `start` is the time at which the simulation starts. `settled` is the time before it in which the world settles:
@@ -144,6 +156,7 @@ pub struct Scenario {
     /// The time before the start in which the world settles; `None`: 30 seconds.
     settled: Option<SpanText>,
     engine: Option<EngineText>,
+    control_plane: Option<crate::world::control_plane::ControlPlane>,
     #[serde(rename = "node", deserialize_with = "tables::each")]
     nodes: Vec<NodeText>,
     #[serde(rename = "network")]
@@ -254,6 +267,9 @@ impl Scenario {
         }
         for service in &self.services {
             service.create(&mut world)?;
+        }
+        if let Some(plane) = &self.control_plane {
+            world.start_control_plane(plane.clone(), services::lay);
         }
         for (at, step) in past {
             let at = at.filter(|at| (begun..=start).contains(at));

@@ -21,12 +21,17 @@ pub enum ServerKind {
     Engine(Option<String>),
     /// The registry of this name; `None`: the one in the `Host` header.
     Registry(Option<String>),
+    /// The control plane of pgEdge.
+    ControlPlane,
 }
 
 async fn respond(sim: Arc<Sim>, seat: ServerKind, request: http::Request<hyper::body::Incoming>) -> ResponseResult {
     let asked = HttpRequest::read(request).await?;
     match seat {
         ServerKind::Engine(node) => engine_api::answer_as_engine(sim, node.as_deref(), asked).await,
+        ServerKind::ControlPlane => {
+            engine_api::beside::json_or_refusal(sim.with(|world| crate::control_plane_api::answer(world, &asked)))
+        }
         ServerKind::Registry(name) => registry_api::answer(sim, name.as_deref(), asked).await,
     }
 }

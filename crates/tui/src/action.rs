@@ -33,6 +33,8 @@ actions! {
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another client deployed, against a pin or a rollback; it updates no service.";
+    AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a short job.";
+    MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
     Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
@@ -58,7 +60,7 @@ actions! {
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
     AcceptUnverified, "accept-unverified", "use unverified", "Accepts rollback images that no registry confirms: they ran here before.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
-    Override, "override", "override", "Allows an error that rests on a guess from names, or takes that back; the reason of the change records it.";
+    Override, "override", "override", "Allows an error that rests on a guess from names, or a risk to a database, or takes that back; the reason of the change records it.";
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
     Values, "values", "values", "Shows the values of the parts of this rollback, read from the engine now; they are never recorded or copied.";
@@ -68,6 +70,7 @@ actions! {
 
     Credentials, "credentials", "use my login", "Switches between the credentials stored in the services and your own.";
     StartFirst, "start-first", "set start-first", "Switches between the services' own update order and starting new tasks before old ones stop.";
+    Via, "via", "via control plane", "Switches between updating the services of a database directly, and through its control plane, where pins last.";
     Newest, "newest", "newest", "Switches between the digests that run and those the tags name now.";
     Reason, "reason", "reason", "Edits the reason for the change, which the history shows.";
     SavePlan, "save-plan", "save", "Saves the plan to a file, for `pinnace apply FILE`.";

@@ -359,6 +359,7 @@ impl EventPrinter {
             ChangeEventKind::Trouble { text } if text.is_empty() => return,
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
             ChangeEventKind::Noted { unit, text } => format!("{}: note: {text}", name(*unit)),
+            ChangeEventKind::Logged { unit, text } => format!("{}: control plane: {text}", name(*unit)),
             ChangeEventKind::Asked { .. } | ChangeEventKind::Withdrawn => return,
             ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
             ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),

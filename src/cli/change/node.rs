@@ -28,7 +28,8 @@ pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
             ids.push(id);
         }
     }
-    let drawn = PlanWithInput::up(&session, &mut world, Goal::nodes(ids, action), &PlanArgs::default()).await?;
+    let ways = PlanArgs { allow: how.allow.clone(), ..PlanArgs::default() };
+    let drawn = PlanWithInput::up(&session, &mut world, Goal::nodes(ids, action), &ways).await?;
     if how.dry_run || how.out.is_some() {
         return drawn.show(&session, how.out.as_deref(), how.apply.settle, how.json);
     }

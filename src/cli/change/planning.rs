@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use super::pin_edit;
 use super::pin_edit::EditedPinDoc;
+use crate::cli::args::ViaArg;
 use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{
-    CredentialPolicy, DriftResolution, Goal, PlanDraft, PlanOptions, SavedPlan, Scope, UpdateOrderOption, moved,
+    CredentialPolicy, DriftResolution, Goal, PlanDraft, PlanOptions, SavedPlan, Scope, UpdateOrderOption, Via, moved,
 };
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
@@ -165,7 +166,19 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         let scope = selector::scope(world, group, name).ok_or_else(none)?;
         order.extend(world.members(group).filter(|service| scope.holds(service)).map(|service| service.id.clone()));
     }
-    Ok(PlanOptions { sending, replacing, order, allow: ways.allow.iter().cloned().collect(), ..PlanOptions::default() })
+    let via = ways.via.map(|via| if via == ViaArg::Direct { Via::Direct } else { Via::ControlPlane });
+    // Whoever resumes the change may be in another folder.
+    let spec_file =
+        ways.spec.as_ref().map(|file| std::path::absolute(file).unwrap_or_else(|_| file.clone()).display().to_string());
+    Ok(PlanOptions {
+        sending,
+        replacing,
+        order,
+        allow: ways.allow.iter().cloned().collect(),
+        via,
+        spec_file,
+        ..PlanOptions::default()
+    })
 }
 
 // The goal of `plan` and `apply`: an edit of the pins, or the resolution of drift.

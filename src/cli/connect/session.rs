@@ -109,7 +109,9 @@ impl Session {
         match choice.reach? {
             ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, stage, config),
             ClusterReach::Given(TestContext { cluster, state }) => {
-                let cluster = cluster.with_state(Some(state.clone()));
+                let cluster = cluster
+                    .with_state(Some(state.clone()))
+                    .with_control_plane(config.settings.control_plane(&choice.name));
                 let cluster = if on_disk(&stage.common, &config) { cluster.with_local_journal() } else { cluster };
                 let manifest = &config.settings.manifest;
                 let (cluster, versions) = if matches!(manifest.source, VersionManifestSource::File(_)) {
@@ -165,6 +167,7 @@ impl Session {
         let keep = CacheFolder { folder: state.clone(), read_only };
         let versions = versions(&config.settings.manifest, config_file(common).as_deref(), keep);
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
+        let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
         Ok(Self { name, guard, out, cluster, state, versions, config })
     }
@@ -182,7 +185,9 @@ impl Session {
 
     /// Returns the initial facts about images: the contracts and base images of the configuration.
     pub fn facts(&self) -> Facts {
-        Facts::default().with_contracts(&self.config.contracts).with_bases(&self.config.settings.bases)
+        let settings = &self.config.settings;
+        let facts = Facts::default().with_contracts(&self.config.contracts).with_bases(&settings.bases);
+        facts.with_control_plane(settings.control_plane(&self.name))
     }
 
     /// Prints a warning if the journal is on this machine only.

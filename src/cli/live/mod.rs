@@ -1,5 +1,6 @@
 //! The verbs that show what runs now.
 
+mod databases;
 pub(super) mod logs;
 pub(super) mod node_conditions;
 mod returned;

@@ -5,8 +5,9 @@ use serde::Serialize;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
+use pinnace_core::databases::Effort;
 use pinnace_core::export::{FixFormat, PermanentFix};
-use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
 use pinnace_core::{export, pins, selector};
 
 #[derive(Serialize)]
@@ -40,18 +41,26 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
         Some(name) => vec![selector::group(&world, name)?],
         None => world.groups().map(|(key, _)| key.clone()).collect(),
     };
+    let is_managed = |key: &GroupKey| key.kind == GroupKind::Database && groups.contains(key);
+    super::databases::read(&session, &mut world, is_managed, Effort::Watch).await?;
     let mut all = Vec::new();
     for key in groups {
         let text = session.pins_in_force(&mut world, &key).await?;
-        if group.is_none() && text.is_empty() {
+        let in_spec = |service: &Service| world.managed(&key).and_then(|managed| managed.layout.pin(service));
+        if group.is_none() && text.is_empty() && !world.members(&key).any(|service| in_spec(service).is_some()) {
             continue;
         }
         let doc = pins::read(&text);
         let pin = |(key, image): (&pins::PinScope, &str)| ShownPin { key: key.to_string(), image: image.to_owned() };
         let services = world.members(&key).map(|service| {
-            let mut covering = doc.covering(&key, service).into_iter();
+            let mut covering: Vec<ShownPin> = doc.covering(&key, service).into_iter().map(pin).collect();
+            covering.extend(
+                in_spec(service)
+                    .map(|image| ShownPin { key: "the control plane's spec".to_owned(), image: image.to_owned() }),
+            );
+            let mut covering = covering.into_iter();
             let (image, from) = match covering.next() {
-                Some((pin, image)) => (image.to_owned(), pin.to_string()),
+                Some(ShownPin { key, image }) => (image, key),
                 None => (service.image().to_owned(), "runs, no pin".to_owned()),
             };
             ShownService {
@@ -59,7 +68,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
                 member: member_of(service),
                 image,
                 from,
-                shadowed: covering.map(pin).collect(),
+                shadowed: covering.collect(),
             }
         });
         let services = services.collect();
@@ -128,7 +137,16 @@ fn text(out: &Out, all: &[PinsReport]) {
                 service.image.clone(),
             ]);
             for pin in &service.shadowed {
-                rows.push(vec![String::new(), String::new(), format!("shadowed: {}", pin.key), pin.image.clone()]);
+                rows.push(vec![
+                    String::new(),
+                    String::new(),
+                    format!(
+                        "{}: {}",
+                        if pin.key.starts_with("the control") { "its next update" } else { "shadowed" },
+                        pin.key
+                    ),
+                    pin.image.clone(),
+                ]);
             }
         }
         out.table(&rows);

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use super::databases;
 use super::{node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
+use pinnace_core::databases::Effort;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{NodeCondition, changed_since_good};
 use pinnace_core::id::ServiceId;
@@ -22,11 +24,13 @@ use pinnace_core::wire::v1::{
 use pinnace_core::world::World;
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
-pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
+pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     let only = group.map(|name| selector::group(&world, name)).transpose()?;
+    let effort = if asks { Effort::Ask } else { Effort::Watch };
+    databases::read(&session, &mut world, |group| only.as_ref().is_none_or(|only| only == group), effort).await?;
     let returned = returned::read(&session, &mut world, only.as_ref()).await.unwrap_or_else(|failure| {
         session.out.note(&format!(
             "warning: whether something that was rolled back is back is not known: {}",
@@ -132,6 +136,7 @@ fn status(
         nodes: nodes_by_name(world).into_iter().map(node).collect(),
         services: services.into_iter().map(|(_, row)| row).collect(),
         unreadable: world.unreadable().collect(),
+        databases: databases::managed(world),
         degraded: world.degradation().map(|limit| StatusDegradation {
             state: limit.label().to_owned(),
             text: limit.describe(offset()),
@@ -160,6 +165,7 @@ fn returned_of(returned: &Returned, now: Time) -> StatusReturned {
 fn row(world: &World, service: &Service, health: &Health) -> StatusService {
     let changed = changed_since_good(world, &GroupKey::of(service), service).filter(|changed| changed.has_parts);
     let error = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
+    let error = error.or_else(|| world.membership(service)?.trouble);
     StatusService {
         name: service.name.clone(),
         group: GroupKey::of(service).to_string(),
@@ -183,6 +189,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         }),
         changed: changed.map(|changed| StatusChanged { text: changed.words, at: changed.at }),
         returned: None,
+        database: databases::member(world, service),
     }
 }
 
@@ -211,7 +218,11 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
             let when = changed.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
             rows.push(vec![String::new(), format!("  ↳ changed{when}: {}", clean(&changed.text))]);
         }
-        if let Some(error) = &service.error {
+        if let Some(member) = &service.database {
+            rows.push(vec![String::new(), format!("  ↳ {} · {}, {}", member.text, member.source, ago(member.at, now))]);
+        }
+        let is_said = |error: &&String| service.database.as_ref().is_some_and(|member| member.text.starts_with(*error));
+        if let Some(error) = service.error.as_ref().filter(|error| !is_said(error)) {
             rows.push(vec![String::new(), format!("  ↳ {error}")]);
         }
         if let Some(crashes) = &service.crashes {
@@ -219,6 +230,13 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
         }
     }
     out.table(&rows);
+    for one in &status.databases {
+        let tasks = if one.tasks.is_empty() { String::new() } else { format!(" (task: {})", one.tasks.join(", ")) };
+        out.line(&clean(&format!(
+            "{}: {}{tasks}, PostgreSQL {}, by control plane {}",
+            one.group, one.state, one.postgres_version, one.control_plane
+        )));
+    }
     status.unreadable.iter().for_each(|missing| out.line(missing));
     if let Some(limit) = &status.degraded {
         out.note(&clean(&format!("warning: {}; hint: {}", limit.text, limit.hint)));

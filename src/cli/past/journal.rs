@@ -8,11 +8,14 @@ use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
 use pinnace_core::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 
+const LEFT_JOB: &str = "a job of a pinnace that was interrupted";
+
 /// Lists the faulty entries; exit code 1 if there are any.
 pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let (place, faults) = faults(&session).await?;
-    let entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
+    let mut entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
+    entries.extend(session.cluster.journal.left_jobs().await?.iter().map(|job| left_job(job, false)));
     let is_sound = entries.is_empty();
     let can_repair = entries.iter().any(|entry| entry.repair != "keep");
     show(&session, &place, entries, json);
@@ -26,7 +29,8 @@ pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
 pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let (place, faults) = faults(&session).await?;
-    let open = faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
+    let jobs = session.cluster.journal.left_jobs().await?;
+    let open = jobs.len() + faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
     if yes && open > 0 {
         admit_journal_write(&session, named).await?;
     }
@@ -38,6 +42,12 @@ pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bo
             failed.is_none()
         };
         entries.push(entry(fault, is_repaired));
+    }
+    for job in &jobs {
+        if yes && failed.is_none() {
+            failed = session.cluster.docker.remove_job(job).await.err();
+        }
+        entries.push(left_job(job, yes && failed.is_none()));
     }
     show(&session, &place, entries, json);
     if let Some(fault) = failed {
@@ -77,6 +87,17 @@ fn entry(fault: &FaultyEntry, is_repaired: bool) -> JournalFaultEntry {
     }
 }
 
+fn left_job(name: &str, is_repaired: bool) -> JournalFaultEntry {
+    JournalFaultEntry {
+        config: name.to_owned(),
+        problem: LEFT_JOB.to_owned(),
+        harm: "it stays in `docker service ls`".to_owned(),
+        repair: "remove".to_owned(),
+        hint: None,
+        is_repaired,
+    }
+}
+
 fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>, json: bool) {
     let out = &session.out;
     if json {
@@ -87,7 +108,9 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
         out.line("every entry of the journal can be read");
     }
     for fault in &faults {
-        out.line(&clean(&format!("{}: {}", place.name(&fault.config), fault.problem)));
+        let name =
+            if fault.problem == LEFT_JOB { format!("service {}", fault.config) } else { place.name(&fault.config) };
+        out.line(&clean(&format!("{name}: {}", fault.problem)));
         out.line(&clean(&format!("  harm:   {}", fault.harm)));
         let repair = match (fault.repair.as_str(), fault.is_repaired) {
             ("remove", false) => "remove it",

@@ -8,6 +8,7 @@ use crate::cli::args::CommonArgs;
 use crate::cli::connect::clusters::guard_of;
 use crate::cli::{Exit, Failure, settings, usage};
 use crate::console::{ConsoleCluster, ConsoleSetup};
+use pinnace_core::settings::ControlPlaneSettings;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
@@ -18,6 +19,8 @@ use swarm_sim::{HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside}
 /// The prefix of the demo's temporary folders; the process id follows it.
 const FOLDER: &str = "pinnace-demo-";
 
+const CONTROL_PLANE: &str = "http://control-plane.demo.example:3000";
+
 /// Opens the console on the demo's clusters.
 pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, Failure> {
     sweep(&std::env::temp_dir());
@@ -25,13 +28,16 @@ pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, F
         tempfile::Builder::new().prefix(&format!("{FOLDER}{}-", std::process::id())).tempdir().map_err(|error| {
             usage(format!("cannot create a temporary folder: {error}"), "set TMPDIR to a writable folder")
         })?;
-    let (config, warnings) = settings(common)?;
+    let (mut config, warnings) = settings(common)?;
+    // The demo's addresses lead into this process.
+    let control_plane = ControlPlaneSettings { url: Some(CONTROL_PLANE.to_owned()), ..ControlPlaneSettings::default() };
+    config.settings.control_planes = vec![control_plane.clone()];
     let read_only = common.read_only || config.settings.read_only;
     let mut clusters = Vec::new();
     for demo in demo_world(outside()).map_err(|why| usage(why, "report this"))? {
         let sim = Sim::start_now(demo.world, 1.0);
         keep_moving(&sim, demo.name);
-        let cluster = cluster(demo.name, &sim, read_only)?;
+        let cluster = cluster(demo.name, &sim, read_only)?.with_control_plane(Some(&control_plane));
         let guard = guard_of(&config.settings, demo.name, &[], read_only);
         clusters.push(ConsoleCluster { name: demo.name.to_owned(), cluster, guard, is_open: true });
     }

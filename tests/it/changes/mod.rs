@@ -3,6 +3,7 @@
 mod custom_images;
 mod drains;
 mod failures;
+mod patroni;
 mod plan_options;
 mod plans;
 mod revisions;

@@ -20,6 +20,8 @@ const SEEN: &str = include_str!("../../journal/v1/seen.json");
 const DRAIN: &str = include_str!("../../journal/v2/drain.json");
 const REMOVAL: &str = include_str!("../../journal/v2/removal.json");
 const REVISION: &str = include_str!("../../journal/v3/revision.json");
+const PATRONI: &str = include_str!("../../journal/v3/patroni.json");
+const DELEGATED: &str = include_str!("../../journal/v3/control-plane.json");
 const PACED: &str = include_str!("../../journal/v3/slot.json");
 const LOG: &str = include_str!("../../journal/v1/log.jsonl");
 
@@ -90,6 +92,16 @@ fn a_record_of_a_revision() {
     let parts = record.plan.steps[0].image().unwrap().restored_parts();
     assert_eq!((record.v, parts.as_deref()), (3, Some("environment DB_URL · secret db_pw_v3 → v2")));
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
+}
+
+#[test]
+fn records_about_databases() {
+    for (text, prelude) in [(PATRONI, "switch the primary over from pg-2"), (DELEGATED, "control plane's spec: ")] {
+        let written = config(text);
+        let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+        assert!(record.plan.prelude(2).concat().starts_with(prelude) && !record.plan.has_unknown_step());
+        assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
+    }
 }
 
 #[test]

@@ -18,7 +18,10 @@ impl Second {
     pub fn up(what: &str) -> Self {
         let name = format!("{}:{what}", env!("CARGO_MANIFEST_DIR"));
         let engine = std::env::var("PINNACE_LAB_ENGINE").unwrap();
+        // A run that was killed has left its lab.
+        script(&name, "down", &[]);
         let done = script(&name, "up", &["--engine", &engine]);
+        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
         let text = String::from_utf8_lossy(&done.stdout).into_owned();
         let exports: BTreeMap<&str, String> = text
             .lines()

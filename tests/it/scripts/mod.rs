@@ -4,6 +4,7 @@
 mod changes;
 mod clusters;
 mod cost;
+mod databases;
 mod diagnosis;
 mod history;
 mod plans;

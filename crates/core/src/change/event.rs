@@ -252,6 +252,12 @@ pub enum ChangeEventKind {
         /// The note, one line for display.
         text: String,
     },
+    /// A line in the log of the control plane's task; like [`Self::Tasks`], it is not kept.
+    Logged {
+        /// The step's index in the plan.
+        unit: usize,
+        text: String,
+    },
     /// A problem that delays the change: a step takes too long, or the swarm takes no writes.
     Trouble {
         /// The problem, for display; empty once it is over.

@@ -87,7 +87,11 @@ fn is_edited_by_others(
     clock_offset: i64,
 ) -> bool {
     let (is_expected, is_reverse) = match unit.state {
-        StepState::Untouched => return !is_before || planned.spec().is_some_and(|spec| spec.rest != object.rest()),
+        StepState::Untouched => {
+            // The control plane writes whole specs, also of db nodes whose turn has not come.
+            return !is_before
+                || (planned.via.is_none() && planned.spec().is_some_and(|spec| spec.rest != object.rest()));
+        }
         // Its rollback gave it the old value, and failed then.
         StepState::Failed if unit.direction == Direction::Back => (is_before, is_after),
         StepState::Done | StepState::Failed => (is_after, is_before),

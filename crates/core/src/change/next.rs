@@ -75,7 +75,14 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         .copied()
         .filter(|at| matches!(state(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack))
         .collect();
-    if let Some(at) = left.first() {
+    // Members change places when their roles have moved.
+    let is_begun = |at: &&usize| is_member(plan, **at) && state(**at) != StepState::Untouched;
+    if let Some(at) = left.iter().find(is_begun).or(left.first()) {
+        let is_open = |at: &usize| is_member(plan, *at) && !progress.passed.contains(at);
+        let has_failed = |at: &usize| matches!(state(*at), StepState::Failed | StepState::RolledBack);
+        if let Some(unit) = steps.iter().copied().filter(is_open).find(has_failed).filter(|_| is_member(plan, *at)) {
+            return if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::Detach };
+        }
         if progress.order == Some(OperatorCommand::Stop) {
             return question(Question::Stopped, &steps, progress, mode);
         }
@@ -101,6 +108,10 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     }
 }
 
+fn is_member(plan: &Plan, at: usize) -> bool {
+    plan.steps.get(at).is_some_and(|step| step.member_rule().is_some())
+}
+
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
 /// continue. A failure is open until the operator continues past it.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
@@ -111,9 +122,15 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         return Some(question(Question::Superseded { unit }, steps, progress, mode));
     }
     let touched = |at: &usize| matches!(state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
-    let unit = steps.iter().copied().filter(open).find(touched)?;
+    let mut failures = steps.iter().copied().filter(open).filter(touched);
+    let unit = failures.clone().find(|at| is_member(plan, *at)).or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit);
+    // No policy takes an image to the next member of a database after one has failed.
+    let is_database = is_member(plan, unit) || plan.steps[unit].via.is_some();
     match mode.on_failure {
+        OnFailure::Continue if is_database => {
+            failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
+        }
         OnFailure::Continue => None,
         OnFailure::Stop => Some(question(Question::Failed { unit }, steps, progress, mode)),
         OnFailure::RollBackUnit if state(unit) == StepState::RolledBack || tried => {
@@ -131,7 +148,10 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
     let carrying = steps.iter().rev().copied().filter(|at| progress.carries(*at) && !is_back(*at));
     let is_kept = |at: &usize| !progress.ordered_back && progress.keeps_new_image(plan, *at);
     let (kept, carrying): (Vec<usize>, Vec<usize>) = carrying.partition(is_kept);
-    if let Some(at) = carrying.iter().find(|at| !progress.not_back.contains(at)) {
+    let has_broken_member = progress.not_back.iter().any(|at| is_member(plan, *at));
+    if let Some(at) =
+        carrying.iter().find(|at| !(progress.not_back.contains(at) || (has_broken_member && is_member(plan, **at))))
+    {
         return Decision::RollBack(*at);
     }
     if !carrying.is_empty() {

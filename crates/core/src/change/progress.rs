@@ -9,6 +9,9 @@ use crate::plan::{Inverse, Plan, Step};
 use crate::problem::Problem;
 use crate::time::Time;
 
+/// The number of lines of a task's log that a step keeps.
+const LOG_LINES: usize = 5;
+
 /// The state, phases and last observation of one step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StepProgress {
@@ -30,6 +33,8 @@ pub struct StepProgress {
     pub failure: Option<Problem>,
     /// Further notes for display, without duplicates.
     pub notes: Vec<String>,
+    /// The last lines in the log of the control plane's task.
+    pub log: Vec<String>,
 }
 
 impl StepProgress {
@@ -90,6 +95,7 @@ impl Progress {
             waits: String::new(),
             failure: None,
             notes: Vec::new(),
+            log: Vec::new(),
         };
         Self {
             steps: vec![unit; units],
@@ -201,6 +207,7 @@ impl Progress {
             | ChangeEventKind::Phase { unit, .. }
             | ChangeEventKind::Tasks { unit, .. }
             | ChangeEventKind::Noted { unit, .. }
+            | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Failed { unit, .. } => {
                 self.apply_unit(*unit, event);
             }
@@ -218,7 +225,11 @@ impl Progress {
                     step.ended = Some(event.at);
                     self.stepped |= *state == StepState::Done;
                 }
-                if *state == StepState::Failed && was == StepState::RollingBack {
+                // What the operator passed over was an earlier failure, or a wait.
+                if *state == StepState::Failed && was == StepState::Updating {
+                    self.passed.remove(&at);
+                }
+                if *state == StepState::Failed && (was == StepState::RollingBack || step.direction == Direction::Back) {
                     self.not_back.insert(at);
                 }
             }
@@ -243,6 +254,10 @@ impl Progress {
                     _ => why.clone(),
                 };
                 step.failure = Some(Problem::new(why, hint));
+            }
+            ChangeEventKind::Logged { text, .. } => {
+                step.log.drain(..step.log.len().saturating_sub(LOG_LINES - 1));
+                step.log.push(text.clone());
             }
             ChangeEventKind::Noted { text, .. } if !step.notes.contains(text) => step.notes.push(text.clone()),
             _ => {}

@@ -195,6 +195,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Versions => facts.versions().answered(),
         FactQuery::Login(host) => facts.login(host).answered(),
         FactQuery::Secret { .. } => facts.exists(want).answered(),
+        FactQuery::Database(query) => facts.database(query).is_some(),
         FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal

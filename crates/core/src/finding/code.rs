@@ -381,6 +381,61 @@ codes! {
         "the primary instance is not known";
         "Put the primary last in the plan (`shift-down`, `--order`) and pause after each unit (`--step`), or label its service `pinnace.role=primary` once, the others `replica`.";
         "the Docker Engine does not know the roles of a database's instances";
+    MemberOrder = "member-order", "info":
+        "The rule for members of a Patroni cluster. Roles are read again before each step, so the order may change.";
+        "each must stream before the next, the primary last; one that does not is rolled back, and the change ends. Patroni is asked by exec or a short job";
+        "Nothing. `--stuck` sets how long a member may take.";
+        "CloudNativePG's rolling update";
+    ClusterNotWhole = "cluster-not-whole", "error that can be allowed":
+        "A Patroni cluster has no primary, or a replica does not stream. Restarting a member that works would weaken it further.";
+        "the cluster is not whole (pg-3: replica, does not stream, lag 6.5 MB)";
+        "Mend it first, or roll back. `--partial` updates only the broken members; `--allow cluster-not-whole` updates them first, and then the others.";
+        "observed with Patroni 3.0.2: members that were stopped while another one was down lost acknowledged rows";
+    NoReplicaStreams = "no-replica-streams", "error that can be allowed":
+        "A primary that works would stop, and no replica that streams can take over. Patroni may then promote a stale one.";
+        "no replica streams: if the primary stops, a stale member may be promoted, and rows are lost";
+        "Mend a replica first. Only `--allow no-replica-streams` stops the primary all the same.";
+        "observed with Patroni 3.0.2 and 4.1.5: a replica that is less than `maximum_lag_on_failover` behind is promoted";
+    PatroniPaused = "patroni-paused", "error":
+        "Patroni is in maintenance mode, in which it does not start PostgreSQL after a restart.";
+        "Patroni is paused, and would leave PostgreSQL stopped after the restart";
+        "Run `patronictl resume` in a member, then plan again.";
+        "Patroni's documentation, Pause/Resume mode for the cluster";
+    WritesStop = "writes-stop", "warning":
+        "No other member can take writes while this one restarts: it is the only one, the others are `nofailover`, or strict synchronous mode needs both.";
+        "it is the only member: writes stop until it is back";
+        "Choose a quiet time.";
+        "Patroni's documentation, Replication modes";
+    PatroniUnreachable = "patroni-unreachable", "warning; error if the swarm does not answer":
+        "Members run, but Patroni's REST API does not answer. Roles come from the logs, replication is not checked, and the change pauses after each member.";
+        "Patroni cannot be reached (connection refused): replication cannot be checked, so the change pauses after each member";
+        "Name port and TLS in the label `pinnace.patroni`, or look at `patronictl list` before you go on.";
+        "Patroni's documentation, REST API";
+    PatroniLabel = "patroni-label", "warning":
+        "The label `pinnace.patroni` has a mistake, so the defaults are used.";
+        "`pinnace.patroni`: `80080` is not a port";
+        "Write `off`, or any of `port=N,tls,user=NAME,secret=NAME`.";
+        "pinnace's databases";
+    EtcdMajority = "etcd-majority", "warning":
+        "A drain stops so many members of an etcd that the rest has no majority. Patroni then demotes its primary, unless it is in failsafe mode.";
+        "1 of 3 members of this etcd would run: no majority, and Patroni demotes a primary without it";
+        "Bring its other members back first, or drain fewer nodes.";
+        "etcd's documentation, Failure modes";
+    ControlPlaneBusy = "control-plane-busy", "warning; error if the change goes through it":
+        "pgEdge's control plane is at work on this database. It replaces the specs of its services, and takes no other update meanwhile.";
+        "the control plane is modifying the database (task: update)";
+        "Wait for the end of its task: `pinnace status` shows it.";
+        "pgEdge's control plane, its API";
+    ControlPlaneRefuses = "control-plane-refuses", "error":
+        "The change cannot go through pgEdge's control plane: it does not answer, is too old, lacks the version, or the request would lose a secret or a limit.";
+        "an update replaces the whole spec, and the control plane does not give back the secrets of service mcp";
+        "Follow the hint, or update the services themselves with `--via direct`.";
+        "pgEdge's control plane, its API";
+    SpecFromFile = "spec-from-file", "info; warning if the file has no secret for a service":
+        "What the control plane drops or rounds on reading is taken from your complete spec. Nothing else of that file is posted.";
+        "takes from the file: `jwt_secret` of service api";
+        "Make sure that the file has every secret: one that it lacks is lost.";
+        "pgEdge's control plane, its API";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
         "The registry does not verify an image that a service rolls back to. It ran here, so nodes that ran it may have it cached.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, where the image ran: likely still cached";

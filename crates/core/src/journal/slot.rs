@@ -104,7 +104,28 @@ impl SlotContent {
 /// The label with the temporary policies, as JSON; absent while there is none.
 const POLICIES: &str = "pinnace.policies";
 
+/// The label that names the job of a change, from before it is created.
+const JOB: &str = "pinnace.job";
+/// The label that names a switchover, from before it is asked for until it is answered.
+const SWITCHOVER: &str = "pinnace.switchover";
+
 impl SlotContent {
+    pub fn announce_job(&mut self, name: &str) {
+        self.extra.insert(JOB.to_owned(), name.to_owned());
+    }
+
+    pub fn announce_switchover(&mut self, what: Option<String>) {
+        match what {
+            Some(what) => self.extra.insert(SWITCHOVER.to_owned(), what),
+            None => self.extra.remove(SWITCHOVER),
+        };
+    }
+
+    /// Returns whether Patroni may be carrying out a switchover of this change.
+    pub fn has_switchover(&self) -> bool {
+        self.extra.contains_key(SWITCHOVER)
+    }
+
     /// Returns the policies that may still have to be restored; none if the label cannot be read.
     pub fn policies(&self) -> Vec<TemporaryPolicy> {
         self.extra.get(POLICIES).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()

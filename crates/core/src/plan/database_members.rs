@@ -2,6 +2,7 @@
 
 use super::Step;
 use super::planner::Planner;
+use crate::databases::control_plane::ManagedDatabase;
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
 use crate::name_list::join_names;
@@ -10,13 +11,24 @@ use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
 /// The most members that a finding names.
 const NAMED: usize = 4;
 
+/// Returns the role that the control plane gives a service, else that of its label.
+fn role_of(service: &Service, managed: Option<&ManagedDatabase>) -> MemberRole {
+    let instance = managed.and_then(|managed| managed.instance(service));
+    let role = MemberRole::named(instance.map(|instance| instance.role.as_str()));
+    if role == MemberRole::Unknown { MemberRole::of(service) } else { role }
+}
+
 impl<'a> Planner<'a> {
     /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
     /// operator ordered are moved to the front.
     pub(crate) fn order(&mut self) {
-        let world = self.world;
+        if self.steps.iter().any(|step| step.via.is_some()) {
+            return;
+        }
+        let (world, managed) = (self.world, self.managed);
         let role = |unit: &Step| {
-            unit.service().and_then(|of| world.services.get(of.id)).map_or(MemberRole::Unknown, MemberRole::of)
+            let service = unit.service().and_then(|of| world.services.get(of.id));
+            service.map_or(MemberRole::Unknown, |service| role_of(service, managed))
         };
         if self.group.kind == GroupKind::Database {
             self.steps
@@ -54,7 +66,9 @@ impl<'a> Planner<'a> {
 
     /// Adds a finding if the plan restarts several members of a database.
     pub(crate) fn note_members(&mut self) {
-        for places in self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0) {
+        for places in
+            self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0 && unit.party().is_none())
+        {
             let members: Vec<(&Step, &Service)> =
                 places.iter().map(|at| &self.steps[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
             let found = match self.group.kind {
@@ -67,7 +81,7 @@ impl<'a> Planner<'a> {
 
     /// Reports instances of a pgEdge database of which any has no role.
     fn unknown_primary(&self, members: &[(&Step, &Service)]) -> Option<Finding> {
-        members.iter().find(|(_, service)| MemberRole::of(service) == MemberRole::Unknown)?;
+        members.iter().find(|(_, service)| role_of(service, self.managed) == MemberRole::Unknown)?;
         let message = "the primary instance is not known";
         let hint = format!(
             "move the primary to the end (`shift-down`), or set the service label `{ROLE}` to `primary` or `replica`"

@@ -13,6 +13,9 @@ const STOP: Duration = Duration::from_secs(4);
 /// The time for a start, where none was seen.
 const START: Duration = Duration::from_secs(1);
 
+/// The time that a member of a database takes to stream, and again for a switchover.
+const MEMBER: Duration = Duration::from_secs(5);
+
 /// Returns the number of batches in which a policy replaces so many tasks.
 pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
     let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
@@ -36,6 +39,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         .saturating_mul(batches)
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))
         .saturating_add(monitor)
+        .saturating_add(step.member_rule().map_or(Duration::ZERO, |rule| MEMBER * (1 + u32::from(rule.switches_over))))
 }
 
 impl Plan {
@@ -44,7 +48,9 @@ impl Plan {
     pub fn describe_duration(&self, settle: Duration) -> Option<String> {
         let (mut together, mut alone) = (Duration::ZERO, None::<Duration>);
         for (_, step) in self.active() {
-            let is_watched = step.service().is_some() || step.effect.restarts > 0;
+            // A gate replaces the settle time.
+            let has_gate = step.member_rule().is_some_and(|rule| !rule.is_blind);
+            let is_watched = !has_gate && (step.service().is_some() || step.effect.restarts > 0);
             let time =
                 Duration::from_secs(step.seconds?).saturating_add(if is_watched { settle } else { Duration::ZERO });
             let sum = alone.get_or_insert_default();

@@ -54,6 +54,11 @@ pub enum Goal {
         /// The chosen resolution.
         how: DriftResolution,
     },
+    /// The pins in force and what runs, written into the spec that a database's control plane keeps.
+    Permanent {
+        /// The group that the plan is for.
+        group: GroupKey,
+    },
     /// Other numbers of replicas.
     Scale {
         /// The group that the plan is for.
@@ -85,6 +90,7 @@ impl Goal {
             | Self::Back { group, .. }
             | Self::Redeploy { group, .. }
             | Self::Drift { group, .. }
+            | Self::Permanent { group }
             | Self::Nodes { group, .. }
             | Self::Scale { group, .. } => group,
         }

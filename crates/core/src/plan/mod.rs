@@ -4,6 +4,7 @@
 //! [`FactQuery`](crate::registry::FactQuery)s; a draft with wants cannot be applied.
 
 mod concurrent_changes;
+mod control_plane;
 mod database_members;
 mod duration;
 mod edits;
@@ -11,6 +12,7 @@ mod freshness;
 mod goal;
 mod model;
 mod options;
+mod patroni;
 mod planner;
 mod saved;
 mod steps;
@@ -22,7 +24,9 @@ pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
-pub use options::{CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, needs_stop_first};
+pub use options::{
+    CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via, needs_stop_first,
+};
 pub use planner::GUESSES;
 pub use planner::{PlanDraft, plan};
 pub use saved::{SavedPlan, SavedPlanError};

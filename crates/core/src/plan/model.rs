@@ -132,6 +132,11 @@ impl Plan {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
     }
 
+    /// Describes what is done before a step, a line each.
+    pub fn prelude(&self, at: usize) -> Vec<String> {
+        self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default()
+    }
+
     /// Returns whether a step is of a kind that only a newer pinnace knows.
     pub fn has_unknown_step(&self) -> bool {
         self.steps.iter().any(|step| matches!(step.kind, StepKind::Unknown(_)))

@@ -29,6 +29,20 @@ pub struct PlanOptions {
     /// Left out unless one is set, for the same reason.
     #[serde(skip_serializing_if = "RollbackOptions::is_default")]
     pub rollback: RollbackOptions,
+    /// Who updates a database of pgEdge; `None` leaves that to the settings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub via: Option<Via>,
+    /// The file with that database's complete spec.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub spec_file: Option<String>,
+}
+
+/// Who updates the services of a database.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Via {
+    Direct,
+    ControlPlane,
 }
 
 /// The operator's options for a rollback.

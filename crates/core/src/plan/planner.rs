@@ -7,6 +7,7 @@ use super::duration::estimate;
 use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::check::{data_step, removed_secrets};
+use crate::databases::control_plane::ManagedDatabase;
 use crate::finding::{Code, Finding, Guess, Severity, gathered};
 use crate::history::{evidence, failed_here};
 use crate::id::ServiceId;
@@ -58,7 +59,9 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         Goal::Drift { scope, how, .. } => work.settle(scope, *how),
         Goal::Nodes { nodes, action, .. } => work.nodes(nodes, *action),
         Goal::Scale { replicas, .. } => work.scale(replicas),
+        Goal::Permanent { .. } => {}
     }
+    work.ask_control_plane(goal);
     work.finish(now)
 }
 
@@ -81,13 +84,17 @@ pub(super) struct Planner<'a> {
     pub(super) projected: BTreeMap<ServiceId, Service>,
     /// The names in the operator's choice of parts that were found.
     pub(super) used_choices: BTreeSet<String>,
+    /// What the control plane says of the group.
+    pub(super) managed: Option<&'a ManagedDatabase>,
 }
 
 impl<'a> Planner<'a> {
     fn new((goal, options): (&'a Goal, &'a PlanOptions), world: &'a World, facts: &'a Facts, now: Time) -> Self {
         let kind = match goal {
             _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
-            Goal::Pins { .. } | Goal::Drift { how: DriftResolution::Accept, .. } => PlanKind::Pin,
+            Goal::Pins { .. } | Goal::Permanent { .. } | Goal::Drift { how: DriftResolution::Accept, .. } => {
+                PlanKind::Pin
+            }
             Goal::Back { .. } | Goal::Drift { how: DriftResolution::Back, .. } => PlanKind::Rollback,
             Goal::Redeploy { .. } => PlanKind::Redeploy,
             Goal::Nodes { .. } => PlanKind::Nodes,
@@ -109,6 +116,7 @@ impl<'a> Planner<'a> {
             pins_after: None,
             projected: BTreeMap::new(),
             used_choices: BTreeSet::new(),
+            managed: None,
         };
         match world.journal_fault() {
             Some(fault) => {
@@ -230,7 +238,8 @@ impl<'a> Planner<'a> {
 
     /// Estimates the time of each step that is taken, and returns the oldest format that can hold them all.
     fn complete_steps(&mut self) -> u32 {
-        let is_tagged = self.steps.iter().filter_map(Step::image).any(ImageStep::needs_format_3);
+        let needs_it = |step: &Step| step.party().is_some() || step.image().is_some_and(ImageStep::needs_format_3);
+        let is_tagged = self.steps.iter().any(needs_it);
         for at in 0..self.steps.len() {
             let step = &self.steps[at];
             let time = || estimate(step, step.service().and_then(|of| self.subject(of.id)), self.world).as_secs();
@@ -241,6 +250,7 @@ impl<'a> Planner<'a> {
 
     fn finish(mut self, now: Time) -> PlanDraft {
         self.order();
+        self.guard_members();
         self.busy();
         self.concurrent_changes();
         let loads = self.world.loads();
@@ -250,6 +260,7 @@ impl<'a> Planner<'a> {
         self.check_units();
         self.other_causes();
         self.override_guesses();
+        self.review_delegated();
         self.block();
         self.note_kept();
         self.note_delays();
@@ -407,11 +418,17 @@ fn as_looked_up(target: ImageRef, facts: &Facts) -> ImageRef {
     ImageRef::parse(target.without_digest()).ok().filter(|_| is_by_tag).unwrap_or(target)
 }
 
-// Errors that rest on a guess from names: the operator may allow them, on the record.
+// Errors that rest on a guess from names, or on a risk that only the operator can weigh: they may be allowed, on the record.
 
 /// The findings whose errors can be allowed.
-pub const GUESSES: [Code; 4] =
-    [Code::DatabaseReplicas, Code::DatabaseStartFirst, Code::MajorJump, Code::VersionMismatch];
+pub const GUESSES: [Code; 6] = [
+    Code::DatabaseReplicas,
+    Code::DatabaseStartFirst,
+    Code::MajorJump,
+    Code::VersionMismatch,
+    Code::ClusterNotWhole,
+    Code::NoReplicaStreams,
+];
 
 impl Planner<'_> {
     /// Marks the errors that are guesses, and lets those pass that the operator allowed.

@@ -53,8 +53,10 @@ impl SavedPlan {
     /// Creates a saved plan with its checksum.
     pub fn new(goal: Goal, options: PlanOptions, plan: Plan) -> Self {
         // An older program would call a file with these damaged.
-        let is_newer =
-            !options.rollback.is_default() || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. });
+        let is_newer = !options.rollback.is_default()
+            || options.via.is_some()
+            || options.spec_file.is_some()
+            || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. } | Goal::Permanent { .. });
         let v = if is_newer { plan.v.max(TAGGED_VERSION) } else { plan.v };
         let mut saved = Self { v, sum: String::new(), goal, options, plan };
         saved.sum = saved.checksum();

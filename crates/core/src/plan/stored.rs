@@ -16,6 +16,8 @@ use super::steps::revision::StepParts;
 use super::steps::scale::ScaleStep;
 use super::steps::unknown::UnknownStep;
 use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepAction, StepKind, TaskImpact, UnknownKeys};
+use crate::databases::control_plane::Delegation;
+use crate::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
 
 /// The kind of object that a unit edits.
@@ -85,21 +87,27 @@ pub(super) struct Unit {
     pace: Option<Pace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    patroni: Vec<MemberRule>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    control_plane: Option<Box<Delegation>>,
     #[serde(flatten)]
     extra: UnknownKeys,
 }
 
 /// The kinds of format 3 that this version knows.
-const KINDS: [&str; 4] = ["image", "revision", "scale", "node"];
+const KINDS: [&str; 8] =
+    ["image", "revision", "scale", "node", "patroni-image", "patroni-revision", "patroni-node", "control-plane-image"];
 
-fn tag(kind: &StepKind) -> &str {
-    match kind {
+fn tag(step: &Step) -> String {
+    let kind = match &step.kind {
         StepKind::Image(image) if image.restore().is_some() => "revision",
         StepKind::Image(_) => "image",
         StepKind::Scale(_) => "scale",
         StepKind::Node(_) => "node",
         StepKind::Unknown(step) => &step.kind,
-    }
+    };
+    step.party().map_or_else(|| kind.to_owned(), |party| format!("{party}-{kind}"))
 }
 
 /// Reads a step of a kind that this version does not know. Unless it says otherwise, it counts as one that is taken.
@@ -125,7 +133,15 @@ impl Unit {
             self.parts.as_ref().and_then(|parts| parts.restore.as_ref()).map(|ends| json!([ends.from, ends.to]));
         // Any other pace follows from the spec.
         let all_at_once = self.pace.filter(|pace| pace.all_at_once).map(|_| json!("all-at-once"));
-        common.into_iter().chain(risks).chain(restore).chain(all_at_once).collect()
+        let rules = self
+            .patroni
+            .iter()
+            .map(|rule| json!([rule.service, rule.is_blind, rule.allows_not_whole, rule.allows_no_replica]));
+        let request = self
+            .control_plane
+            .as_ref()
+            .map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file]));
+        common.into_iter().chain(risks).chain(restore).chain(all_at_once).chain(rules).chain(request).collect()
     }
 }
 
@@ -134,7 +150,7 @@ impl From<&Step> for Unit {
         let service = step.service();
         let fared = service.map(|service| service.fared).unwrap_or_default();
         let common = Self {
-            kind: step.is_tagged.then(|| tag(&step.kind).to_owned()),
+            kind: step.is_tagged.then(|| tag(step)),
             object: UnitObject::Service,
             service: step.name.clone(),
             service_id: step.target().id().unwrap_or_default().to_owned(),
@@ -160,6 +176,8 @@ impl From<&Step> for Unit {
             parts: None,
             pace: None,
             seconds: step.seconds,
+            patroni: step.members.clone(),
+            control_plane: step.via.clone(),
             extra: step.extra.clone(),
         };
         match &step.kind {
@@ -214,12 +232,14 @@ impl TryFrom<Unit> for Step {
                 pace: unit.pace,
             }),
         };
-        if unit.kind.as_deref().is_some_and(|named| named != tag(&kind)) {
+        let (is_tagged, members, via) = (unit.kind.is_some(), unit.patroni, unit.control_plane);
+        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
+        let step =
+            Self { name, member, hosts, action, reasons, notes, effect, kind, members, via, seconds, is_tagged, extra };
+        if unit.kind.is_some_and(|named| named != tag(&step)) {
             return Err("a unit has the keys of another kind than it names");
         }
-        let is_tagged = unit.kind.is_some();
-        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
-        Ok(Self { name, member, hosts, action, reasons, notes, effect, kind, seconds, is_tagged, extra })
+        Ok(step)
     }
 }
 

@@ -31,6 +31,8 @@ pub enum FactQuery {
     ExternalDeploys(GroupKey),
     /// The name of a network, by its id.
     Network(String),
+    /// What a database says about itself.
+    Database(crate::databases::DatabaseQuery),
     /// The operator's credentials for a registry, by its host.
     Login(String),
     /// The existence of a secret or a config that a spec names.
@@ -46,9 +48,17 @@ pub enum FactQuery {
 }
 
 impl FactQuery {
-    /// Returns whether the cluster answers the query, into its world; the answers to the others are facts.
+    /// Returns whether the cluster answers the query, into its world; the answers to the others are only facts.
     pub fn is_for_cluster(&self) -> bool {
-        matches!(self, Self::Tasks(_) | Self::Record(_) | Self::Journal | Self::ExternalDeploys(_) | Self::Network(_))
+        matches!(
+            self,
+            Self::Tasks(_)
+                | Self::Record(_)
+                | Self::Journal
+                | Self::ExternalDeploys(_)
+                | Self::Network(_)
+                | Self::Database(_)
+        )
     }
 
     /// Returns the image or repository about which a registry is asked; `None` if no registry answers the query.

@@ -6,9 +6,12 @@ use std::time::Duration;
 
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
 use crate::contract::{Contract, Contracts};
+use crate::databases::{DatabaseQuery, DatabaseReport, Effort};
 use crate::image::{Digest, ImageRef, digest_of};
 use crate::problem::Problem;
 use crate::registry::VersionManifest;
+use crate::settings::ControlPlaneSettings;
+use crate::swarm::GroupKey;
 use crate::time::Time;
 
 /// The delay before a failed query about the swarm is sent again.
@@ -33,6 +36,8 @@ pub enum FactUpdate {
     Login(String, Fact<bool>),
     /// True if the secret or config of a [`FactQuery::Secret`] exists.
     Secret(FactQuery, Fact<bool>),
+    /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.
+    Database(DatabaseQuery, Arc<DatabaseReport>, Time),
 }
 
 impl FactUpdate {
@@ -46,6 +51,7 @@ impl FactUpdate {
             Self::Versions(_) => FactQuery::Versions,
             Self::Login(host, _) => FactQuery::Login(host.clone()),
             Self::Secret(query, _) => query.clone(),
+            Self::Database(query, ..) => FactQuery::Database(query.clone()),
         }
     }
 }
@@ -70,6 +76,9 @@ pub struct Facts {
     allowances: BTreeMap<String, RateLimit>,
     /// The pending queries to registries, with the times at which they were sent.
     awaited: BTreeMap<FactQuery, Time>,
+    /// The reports with their times; `None` while one is awaited.
+    databases: BTreeMap<DatabaseQuery, Option<(Arc<DatabaseReport>, Time)>>,
+    control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
 }
@@ -152,6 +161,36 @@ impl Facts {
         Self { bases: Arc::new(bases.collect()), ..self }
     }
 
+    /// Returns the facts with the control plane that the configuration names for the cluster.
+    #[must_use]
+    pub fn with_control_plane(self, settings: Option<&ControlPlaneSettings>) -> Self {
+        Self { control_plane: settings.cloned(), ..self }
+    }
+
+    pub(crate) fn control_plane(&self) -> Option<&ControlPlaneSettings> {
+        self.control_plane.as_ref()
+    }
+
+    pub fn database(&self, query: &DatabaseQuery) -> Option<&DatabaseReport> {
+        Some(&self.databases.get(query)?.as_ref()?.0)
+    }
+
+    /// Lets a query about a database be sent again if its answer has this age, and returns it.
+    pub fn renew_database(&mut self, query: DatabaseQuery, age: Duration, now: Time) -> FactQuery {
+        if matches!(self.databases.get(&query), Some(Some((_, at))) if now.since(*at) >= age) {
+            self.databases.remove(&query);
+        }
+        FactQuery::Database(query)
+    }
+
+    /// Removes the reports that plans for a group are made from; a drain may concern any database.
+    pub fn forget_databases(&mut self, group: &GroupKey) {
+        let is_meant = |query: &DatabaseQuery| {
+            query.effort == Effort::Plan && (query.group == *group || *group == GroupKey::nodes())
+        };
+        self.databases.retain(|query, report| report.is_none() || !is_meant(query));
+    }
+
     /// Returns the configured base image for the repository of an image.
     pub fn base_of(&self, image: &ImageRef) -> Option<&str> {
         self.bases.get(&image.canonical_repository()).map(String::as_str)
@@ -202,6 +241,7 @@ impl Facts {
             FactUpdate::Versions(fact) => (self.versions, self.renews_versions) = (fact, false),
             FactUpdate::Login(host, fact) => drop(self.logins.insert(host, fact)),
             FactUpdate::Secret(query, fact) => drop(self.secrets.insert(query, fact)),
+            FactUpdate::Database(query, report, at) => drop(self.databases.insert(query, Some((report, at)))),
         }
     }
 
@@ -233,6 +273,7 @@ impl Facts {
                 FactQuery::Versions if self.versions.known().is_some() => {}
                 FactQuery::Versions => self.versions = Fact::Pending,
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
+                FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ FactQuery::Secret { .. } => drop(self.secrets.insert(want, Fact::Pending)),
                 want @ (FactQuery::Tasks(_)
                 | FactQuery::Record(_)
@@ -266,6 +307,7 @@ impl Facts {
             FactQuery::Engine(reference) => unknown(&self.engine, reference),
             FactQuery::Versions => self.renews_versions || matches!(self.versions, Fact::Unknown),
             FactQuery::Login(host) => unknown(&self.logins, host),
+            FactQuery::Database(query) => !self.databases.contains_key(query),
             FactQuery::Secret { .. } => matches!(self.exists(want), Fact::Unknown),
             FactQuery::Tasks(_)
             | FactQuery::Record(_)
@@ -312,6 +354,7 @@ impl Facts {
     /// progress.
     pub fn forget_tags(&mut self) {
         self.swarm.clear();
+        self.databases.retain(|_, report| report.is_none());
         self.logins.retain(|_, fact| matches!(fact, Fact::Pending));
         self.forget_secrets();
         let lasts = |reference: &str, known: bool| reference.contains('@') && known;

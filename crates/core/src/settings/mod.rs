@@ -5,6 +5,7 @@
 //! enough to look at a cluster, but it is a guess, and no guard may rest on it.
 
 mod accents;
+mod control_plane;
 mod guards;
 mod manifest;
 pub mod source_text;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 pub use self::accents::{AccentColor, ClusterAccent};
+pub use self::control_plane::ControlPlaneSettings;
 pub use self::guards::{ClusterGuard, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
 pub use self::source_text::{ConfigWarning, SourceText};
@@ -35,7 +37,7 @@ const STUCK_SECONDS: u32 = 120;
 const LONGEST_SECONDS: u32 = 3600;
 
 /// The keys at the top level of the file.
-pub const KEYS: [&str; 15] = [
+pub const KEYS: [&str; 16] = [
     "theme",
     "keymap",
     "ascii",
@@ -51,6 +53,7 @@ pub const KEYS: [&str; 15] = [
     "cluster",
     "accent",
     "guard",
+    "control_plane",
 ];
 const CLUSTER_KEYS: [&str; 6] = ["name", "host", "context", "swarm", "read_only", "protected"];
 
@@ -90,6 +93,7 @@ pub struct Settings {
     pub accents: Vec<ClusterAccent>,
     /// The protection of clusters by their names.
     pub guards: Vec<ClusterGuard>,
+    pub control_planes: Vec<ControlPlaneSettings>,
 }
 
 /// The journal: Docker configs in the swarm, or files on this machine.
@@ -176,6 +180,7 @@ impl Default for Settings {
             clusters: Vec::new(),
             accents: Vec::new(),
             guards: Vec::new(),
+            control_planes: Vec::new(),
         }
     }
 }
@@ -259,6 +264,7 @@ impl Settings {
             "accent" => self.accents = accents::read(text, entry, &mut mistakes.other),
             "bases" => self.bases = bases(text, entry, &mut mistakes.other),
             "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other).unwrap_or_default(),
+            "control_plane" => self.control_planes = control_plane::read(text, entry, &mut mistakes.other),
             "guard" => self.guards = guards::read(text, entry, mistakes),
             "cluster" => self.clusters(text, entry, mistakes),
             _ => return Err(unknown_key(text, entry, &KEYS)),
@@ -482,6 +488,7 @@ mod tests {
             title: false,
             mouse: true,
             guards: Vec::new(),
+            control_planes: Vec::new(),
             accents: Vec::new(),
             manifest: VersionManifestSettings::default(),
             bases: [("ghcr.io/acme/api".to_owned(), "debian:12".to_owned())].into(),

@@ -57,7 +57,11 @@ pub(crate) enum MemberRole {
 
 impl MemberRole {
     pub(crate) fn of(service: &Service) -> Self {
-        match service.label(ROLE).map(|role| role.trim().to_lowercase()).as_deref() {
+        Self::named(service.label(ROLE))
+    }
+
+    pub(crate) fn named(role: Option<&str>) -> Self {
+        match role.map(|role| role.trim().to_lowercase()).as_deref() {
             Some("replica" | "standby" | "secondary") => Self::Replica,
             Some("primary" | "leader" | "master") => Self::Primary,
             _ => Self::Unknown,
@@ -80,6 +84,17 @@ impl<'a> Database<'a> {
             || MemberRole::of(service) != MemberRole::Unknown;
         let product = of_image.or_else(of_mount);
         (is_server || product.is_some()).then_some(Self { service, product, is_server })
+    }
+
+    /// Returns whether it is the product of this name. A command of its own may start another one than its image names.
+    pub(crate) fn is(&self, name: &str) -> bool {
+        let has_data_variable = || self.service.names.environment.iter().any(|name| name == "PGDATA");
+        match self.service.names.command.program.as_str() {
+            "etcd" => name == "etcd",
+            _ => {
+                self.product.map_or_else(|| name == "PostgreSQL" && has_data_variable(), |product| product.name == name)
+            }
+        }
     }
 
     /// Returns whether its owner says that it is a database. Otherwise that is a guess from names.

@@ -41,7 +41,7 @@ pub use placement::{
 pub(crate) use placement::{admits, admitted_platforms, compared_value, impossible};
 pub use servers::HealthCheck;
 pub use spec_difference::SpecDifference;
-pub use spec_names::{NameList, SpecNames};
+pub use spec_names::{CommandSigns, NameList, SpecNames};
 pub use spec_parts::{
     ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, SpecContent, SpecCopy,
     SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,

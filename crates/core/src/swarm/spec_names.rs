@@ -42,6 +42,17 @@ pub struct SpecNames {
     pub environment: NameList,
     /// The secrets and configs as the engine identifies them.
     pub references: Vec<SecretReference>,
+    pub command: CommandSigns,
+}
+
+/// What the command and the health check of a spec say about its program; their arguments may hold secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CommandSigns {
+    /// The file name of the first word; empty without a command.
+    pub program: String,
+    pub starts_patroni: bool,
+    /// Set if the health check asks a path of Patroni's at its usual port; other programs have both.
+    pub asks_patroni: bool,
 }
 
 #[cfg(test)]

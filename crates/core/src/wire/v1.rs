@@ -37,6 +37,9 @@ pub struct StatusOutput {
     /// What the cluster cannot do although it answers; absent if it can do everything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub degraded: Option<StatusDegradation>,
+    /// The databases about which a control plane answered; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub databases: Vec<StatusDatabase>,
 }
 
 /// A limit of a cluster that answers, in [`StatusOutput`].
@@ -96,6 +99,39 @@ pub struct StatusService {
     /// What it has again although it was rolled back; absent if nothing is back, or that was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<StatusReturned>,
+    /// What is known of it as a member of a database; absent if it is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<StatusMember>,
+}
+
+/// A member of a database, in [`StatusService`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusMember {
+    /// `primary`, `replica` or `unknown`.
+    pub role: String,
+    /// Whether it streams; `null` for a primary, and if that is unknown.
+    pub streams: Option<bool>,
+    /// The bytes by which it is behind the primary; `null` if unknown.
+    pub lag: Option<u64>,
+    /// `port`, `exec`, `job`, `log` or `control plane`.
+    pub source: String,
+    /// The time at which that was so.
+    pub at: Time,
+    /// All of it in words.
+    pub text: String,
+}
+
+/// A database of pgEdge's control plane, in [`StatusOutput`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusDatabase {
+    pub group: String,
+    /// The control plane's word for its state.
+    pub state: String,
+    /// The version of the control plane.
+    pub control_plane: String,
+    pub postgres_version: String,
+    /// The types of the tasks that have not ended.
+    pub tasks: Vec<String>,
 }
 
 /// What changed in a failing service, in [`StatusService`].

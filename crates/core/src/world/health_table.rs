@@ -140,6 +140,11 @@ impl World {
             crashes.last_hour = count;
         }
         let last = self.health.get(id);
+        if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {
+            // Nothing shows when it began.
+            let since = last.filter(|last| last.state == HealthState::Degraded).map_or(Some(now), |last| last.since);
+            health = Health { state: HealthState::Degraded, since, since_is_least: true, ..health };
+        }
         let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_is_least);
         if let Some(last) = began.filter(|last| last.since.is_some() && last.since < health.since) {
             // The engine has forgotten what began the trouble.

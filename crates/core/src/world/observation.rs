@@ -28,6 +28,8 @@ pub enum Observation {
         /// Its name; `None` if the network no longer exists.
         name: Option<String>,
     },
+    /// What the database of a group said about itself.
+    Database(GroupKey, std::sync::Arc<crate::databases::DatabaseReport>),
     /// The complete list of nodes.
     Nodes(Vec<Node>),
     /// The number of entries of a list that could not be understood; 0 if all were.
@@ -95,6 +97,12 @@ pub enum Observation {
 }
 
 impl Observation {
+    /// Returns what an answer also says about the swarm.
+    pub fn of_fact(learned: &crate::registry::FactUpdate) -> Option<Self> {
+        let crate::registry::FactUpdate::Database(query, report, _) = learned else { return None };
+        Some(Self::Database(query.group.clone(), std::sync::Arc::clone(report)))
+    }
+
     /// Returns whether it makes the picture of the swarm younger. A manager without a leader still answers other calls.
     pub(super) fn renews_picture(&self) -> bool {
         matches!(

@@ -346,6 +346,27 @@ impl Docker {
         done
     }
 
+    /// Sends a POST that changes nothing in the swarm, so its failure says nothing about the managers.
+    pub(super) async fn post_to_engine(
+        &self,
+        what: &str,
+        path: &str,
+        body: &serde_json::Value,
+        limits: EngineCallLimits,
+    ) -> Result<Bytes, DockerError> {
+        if self.inner.read_only {
+            return Err(DockerError::ReadOnly { what: what.to_owned() });
+        }
+        let url = format!("{}/v{}{path}", self.base(), self.api().await?);
+        let request = build(what, Method::POST, &url, body.to_string().into(), &[])?;
+        self.good(what, self.http().call(what, request, limits).await?)
+    }
+
+    /// Returns the time by the leader's clock, in seconds since the Unix epoch.
+    pub(crate) fn engine_seconds(&self) -> i64 {
+        self.inner.clock.now().0.saturating_add(self.clock_offset()) / 1000
+    }
+
     fn good(&self, what: &str, answer: HttpResponse) -> Result<Bytes, DockerError> {
         if answer.status.is_success() {
             self.notice_api(&answer.headers);
@@ -365,7 +386,7 @@ fn is_older(api: &str, than: &str) -> bool {
     numbers(api) < numbers(than)
 }
 
-fn build(
+pub(super) fn build(
     what: &str,
     method: Method,
     url: &str,

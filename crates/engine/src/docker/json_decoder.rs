@@ -23,9 +23,9 @@ use pinnace_core::image::Platform;
 use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
-    Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
-    REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent, SpecDifference, SpecNames,
-    TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
+    Availability, CommandSigns, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS,
+    PlacementRules, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
+    SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
 use pinnace_core::time::Time;
 
@@ -370,6 +370,24 @@ fn spec_names(spec: &Value) -> SpecNames {
         configs: container("/Configs").map(|config| text(config, "/ConfigName")).collect(),
         environment: container("/Env").filter_map(variable).collect(),
         references: secrets.chain(configs).collect(),
+        command: command_signs(spec),
+    }
+}
+
+fn command_signs(spec: &Value) -> CommandSigns {
+    let container = member(spec, "/TaskTemplate/ContainerSpec").unwrap_or(&Value::Null);
+    let words = |path| list(container, path).iter().filter_map(Value::as_str).flat_map(str::split_whitespace);
+    let mut files =
+        words("/Command").chain(words("/Args")).map(|word| word.rsplit('/').next().unwrap_or(word)).peekable();
+    let program = files.peek().map(|program| clean(program)).unwrap_or_default();
+    let is_local_port = |word: &str| ["localhost:8008", "127.0.0.1:8008"].iter().any(|port| word.contains(port));
+    let asks_it = |word: &str| {
+        is_local_port(word) && ["/health", "/liveness", "/readiness", "/patroni"].iter().any(|path| word.contains(path))
+    };
+    CommandSigns {
+        starts_patroni: files.any(|file| file == "patroni"),
+        asks_patroni: words("/Healthcheck/Test").any(asks_it),
+        program,
     }
 }
 

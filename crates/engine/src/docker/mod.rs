@@ -12,6 +12,7 @@ mod call_monitor;
 mod client;
 mod clock_offset;
 mod configs;
+mod containers;
 mod endpoint;
 mod error;
 mod events;
@@ -22,6 +23,7 @@ mod json_decoder;
 mod json_list_splitter;
 mod logs;
 mod managers;
+mod node_ports;
 mod node_update;
 mod read;
 mod restore;
@@ -35,12 +37,14 @@ mod tls;
 
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
+pub(crate) use containers::{Container, Job};
 pub use endpoint::ContextList;
 pub use endpoint::{Endpoint, EndpointInputs, EngineAddress, SshEngine};
 pub use error::DockerError;
 pub(crate) use events::{Event, EventStream};
 pub(crate) use logs::{LogPiece, LogStream};
 pub use logs::{LogRange, LogTarget};
+pub(crate) use node_ports::{PortClient, base_url};
 pub use node_update::NodeRevision;
 pub(crate) use read::ApiListing;
 pub use read::TaskFilter;
@@ -48,6 +52,7 @@ pub use restore::{PartValues, SourceSpec};
 pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
+pub(crate) use tls::CertificatePaths;
 
 #[cfg(test)]
 mod tests {

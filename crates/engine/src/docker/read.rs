@@ -110,7 +110,12 @@ impl Docker {
         };
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
         let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
-        let mut tasks = readable(what, entries(what, &body)?, |raw| {
+        let mut listed = entries(what, &body)?;
+        if matches!(which, TaskFilter::On(_)) {
+            let label = format!("\"{}\":", super::containers::JOB);
+            listed.retain(|raw| !raw.get().contains(&label));
+        }
+        let mut tasks = readable(what, listed, |raw| {
             let task = decoder.read(raw)?;
             Some(Task { created: self.local(task.created), since: self.local(task.since), ..task })
         });

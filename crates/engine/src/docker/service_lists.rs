@@ -59,7 +59,9 @@ impl Docker {
 
     /// Lists services like [`Docker::services`], and counts those that cannot be understood.
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
-        listing(SERVICES, &self.get_services(ids).await?, |raw| self.read_service(raw))
+        let mut list = listing(SERVICES, &self.get_services(ids).await?, |raw| self.read_service(raw))?;
+        list.items.retain(|service| !is_job(service));
+        Ok(list)
     }
 
     /// Reads the text of such a list.
@@ -96,9 +98,11 @@ impl Docker {
         entries.retain(|(hash, _)| known.get(hash).is_none_or(|id| !ids.insert(id.clone())));
         let read = in_halves(&entries, |(_, raw)| self.read_service(raw));
         for ((hash, _), service) in entries.iter().zip(&read) {
-            fresh.extend(service.as_ref().map(|service| (*hash, service.id.clone())));
+            fresh
+                .extend(service.as_ref().filter(|service| !is_job(service)).map(|service| (*hash, service.id.clone())));
         }
-        let changed = readable(SERVICES, read, |service| service);
+        let mut changed = readable(SERVICES, read, |service| service);
+        changed.items.retain(|service| !is_job(service));
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
             let changed: BTreeSet<&ServiceId> = fresh.values().collect();
@@ -107,6 +111,11 @@ impl Docker {
         }
         Ok(ServiceList { ids, changed })
     }
+}
+
+/// Returns whether a service is a job of pinnace, which no list shows.
+fn is_job(service: &Service) -> bool {
+    service.mode.is_job() && service.label(super::containers::JOB).is_some()
 }
 
 /// Converts entries in their order; a long list on two threads, because the first screen waits for it.

@@ -61,12 +61,17 @@ impl ChangeRun {
         self.trouble("");
         let is_new = |one: &Interference| !self.answered.iter().any(|text| one.is_named_in(text));
         let Some(text) = found.into_iter().find(is_new).map(|one| one.describe()) else { return Ok(false) };
-        self.answered.push(text.clone());
-        self.sum = clean(&format!("{WAITS}{text}"));
-        self.emit(ChangeEventKind::Noted { unit: at, text: text.clone() });
-        self.trouble(&text);
-        self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Stop });
+        self.stop_for(at, &text);
         Ok(true)
+    }
+
+    /// Stops the change before a step; the order to continue is the answer.
+    pub(super) fn stop_for(&mut self, at: usize, text: &str) {
+        self.answered.push(text.to_owned());
+        self.sum = clean(&format!("{WAITS}{text}"));
+        self.emit(ChangeEventKind::Noted { unit: at, text: text.to_owned() });
+        self.trouble(text);
+        self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Stop });
     }
 
     async fn interference(&self, step: &Step) -> Result<Vec<Interference>, DockerError> {

@@ -21,7 +21,9 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Failed { unit, why, hint } => {
             tracing::warn!("change {change}: {}: failed: {why}; hint: {hint}", name(unit));
         }
-        ChangeEventKind::Noted { unit, text } => tracing::info!("change {change}: {}: {text}", name(unit)),
+        ChangeEventKind::Noted { unit, text } | ChangeEventKind::Logged { unit, text } => {
+            tracing::info!("change {change}: {}: {text}", name(unit))
+        }
         ChangeEventKind::Trouble { text } if text.is_empty() => tracing::info!("change {change}: the problem is over"),
         ChangeEventKind::Trouble { text } => tracing::warn!("change {change}: {text}"),
         ChangeEventKind::Asked { question } => tracing::info!("change {change} asks: {}", question.describe(plan)),

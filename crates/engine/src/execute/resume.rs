@@ -119,6 +119,11 @@ pub(super) async fn begin(
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.answered.push(slot.labels.sum.clone());
     run.emit(begun);
+    if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) =
+        run.clear_helpers(slot.labels.has_switchover()).await
+    {
+        return Err(StartRefusal::Unknown { why });
+    }
     Ok(run)
 }
 

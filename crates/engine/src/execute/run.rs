@@ -62,6 +62,10 @@ pub struct ChangeRun {
     pub(super) sum: String,
     /// What the operator was asked about and continued with, as texts.
     pub(super) answered: Vec<String>,
+    /// The step to take before the one that is next in the plan, because roles have moved.
+    pub(super) instead: Option<usize>,
+    /// The job that the slot names.
+    pub(super) job: Option<String>,
     /// The trouble reported about hanging slot writes, while it lasts.
     slow: Option<String>,
     log_failed: bool,
@@ -100,6 +104,8 @@ impl ChangeRun {
             is_kept_by_order: false,
             sum,
             answered,
+            instead: None,
+            job: None,
             slow,
             log_failed,
             is_unattended: false,
@@ -124,7 +130,7 @@ impl ChangeRun {
         let event = ChangeEvent { index: self.log.len() as u64, at: self.cluster.docker.clock().now(), kind };
         self.progress.apply(&event);
         log_event(&self.record, &event.kind);
-        if !matches!(event.kind, ChangeEventKind::Tasks { .. }) {
+        if !matches!(event.kind, ChangeEventKind::Tasks { .. } | ChangeEventKind::Logged { .. }) {
             self.log.push(event.clone());
         }
         let _ = self.events.send(event);
@@ -319,6 +325,21 @@ impl ChangeRun {
         Ok(())
     }
 
+    /// Sets the state of steps that share their fate, in one write.
+    pub(super) async fn mark_all(&mut self, units: &[usize], state: StepState) -> Result<(), LeaseLost> {
+        let marked = units.to_vec();
+        let is_marked = move |(at, _): &(usize, &mut StepState)| marked.contains(at);
+        self.write(move |labels| {
+            labels.units.iter_mut().enumerate().filter(is_marked).for_each(|(_, letter)| *letter = state)
+        })
+        .await?;
+        for unit in units.iter().copied() {
+            self.emit(ChangeEventKind::Unit { unit, state });
+            self.note(LoggedEventKind::Unit { unit, state }).await;
+        }
+        Ok(())
+    }
+
     /// Writes the slot, and reports when the write hangs.
     pub(super) async fn write(
         &mut self,
@@ -376,6 +397,7 @@ impl ChangeRun {
     /// Ends the change. One slot write stores the outcome and releases the lease; local log, event log and pruning
     /// are best effort. `kept` are the steps that an automatic rollback left as they are.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<(), LeaseLost> {
+        self.clear_helpers(false).await?;
         let mut plan = self.record.plan.clone();
         if state == ChangeState::Partial {
             // The others are as they were before the change.

@@ -322,6 +322,20 @@ pub fn is_given_up(slot: &ChangeSlot) -> bool {
 }
 
 impl Journal {
+    /// Lists the jobs that no running change has, by their names.
+    pub async fn left_jobs(&self) -> Result<Vec<String>, DockerError> {
+        let (jobs, mut left) = (self.docker.jobs().await?, Vec::new());
+        let slots = if jobs.is_empty() { Vec::new() } else { self.all_slots().await? };
+        for (name, change) in jobs {
+            let slot = slots.iter().find(|slot| *slot.change == change && !slot.labels.state.is_terminal());
+            match slot {
+                Some(slot) if self.liveness(slot).await? == Liveness::Alive => {}
+                _ => left.push(name),
+            }
+        }
+        Ok(left)
+    }
+
     /// Watches a slot until its owner writes it, or has not written it for long enough.
     ///
     /// # Errors

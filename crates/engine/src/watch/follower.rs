@@ -113,6 +113,7 @@ impl<'a> Follower<'a> {
         let timeline = incident_timeline(&self.world, None);
         let unread = timeline.iter().take(NEWEST).filter_map(TimelineEntry::change).filter(|it| it.record.is_none());
         wants.extend(unread.map(|change| FactQuery::Record(change.slot.change.clone())));
+        wants.extend(self.world.watch_databases(&mut self.facts, false, now));
         wants.extend(self.recorder.queries().iter().cloned());
         wants
     }

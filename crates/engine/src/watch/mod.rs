@@ -113,7 +113,12 @@ impl ClusterWatch {
             self.handle.spawn(async move {
                 tell(match cluster.answer(&wants, &swarm).await {
                     Ok(Answer::Observed(seen)) => News::Observed(seen),
-                    Ok(Answer::Learned(learned)) => News::Learned(learned),
+                    Ok(Answer::Learned(learned)) => {
+                        if let Some(seen) = Observation::of_fact(&learned) {
+                            tell(News::Observed(vec![seen]));
+                        }
+                        News::Learned(learned)
+                    }
                     Err(fault) => News::Unanswered { wants, fault },
                 });
             });

@@ -39,7 +39,7 @@ struct SentLines {
     is_waiting: bool,
 }
 
-fn frame(stream: u8, text: &str) -> Bytes {
+pub(super) fn frame(stream: u8, text: &str) -> Bytes {
     let length = u32::try_from(text.len()).unwrap_or(u32::MAX);
     let mut bytes = vec![stream, 0, 0, 0];
     bytes.extend(length.to_be_bytes());

@@ -1,5 +1,6 @@
 //! The Docker Engine's HTTP API, answered from a world.
 
+pub(crate) mod beside;
 mod configs;
 mod distribution;
 mod events;
@@ -80,6 +81,9 @@ fn go_error(body: &[u8], error: &serde_json::Error) -> String {
 
 /// Answers a request as the engine of the given node, or of the leader.
 pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: HttpRequest) -> ResponseResult {
+    if let Some(answer) = beside::at_port(&sim, &asked) {
+        return answer;
+    }
     if asked.path == "/sim/fault" {
         return Ok(control(&sim, &asked));
     }
@@ -190,6 +194,8 @@ async fn route(sim: &Arc<Sim>, call: EngineCall) -> Response<Body> {
         (&Method::GET, ["containers", "json"]) => {
             return told(Ok((200, sim.with(|world| info::containers(world, &call)))));
         }
+        (&Method::POST, ["containers", _, "exec"]) => return sim.with(|world| beside::create_exec(world, &call)),
+        (&Method::POST, ["exec", _, "start"]) => return sim.with(|world| beside::start_exec(world, &call)),
         (&Method::GET, ["networks"]) => return told(Ok((200, sim.with(|world| info::networks(world))))),
         (&Method::GET, ["networks", name]) => return told(sim.with(|world| info::network(world, name))),
         _ => {}

@@ -89,7 +89,7 @@ pub(crate) fn pinned(world: &World, image: &str) -> Result<String, String> {
 }
 
 /// Merges members into a JSON object.
-fn lay(under: &mut Value, over: &Value) {
+pub(super) fn lay(under: &mut Value, over: &Value) {
     match (under, over) {
         (Value::Object(under), Value::Object(over)) => {
             for (key, value) in over {

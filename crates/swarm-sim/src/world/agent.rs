@@ -138,7 +138,10 @@ impl World {
 
     fn start(&mut self, id: &Id) {
         let now = self.now;
+        let order = self.tasks.get(id).and_then(|task| super::patroni::order_in(task.spec.container("Command")?));
+        let output = order.map(|order| self.run_helper(&order));
         if let Some(task) = self.tasks.get_mut(id) {
+            task.output = output;
             task.started = Some(now);
         }
         self.set_state(id, TaskState::Starting, "starting", "");

@@ -44,6 +44,7 @@ impl World {
         let ended = if task.is_alive() { self.now } else { task.since };
         let line = |at: Nanos, stream: u8, text: String| LogLine { at, stream, text, is_partial: false };
         let mut lines = vec![line(began, 1, format!("starting {} (slot {slot})", task.spec.image))];
+        lines.extend(task.output.clone().map(|text| line(began, 1, text)));
         match self.behaviour(task) {
             Behaviour::Exit { code, .. } if task.state == TaskState::Failed => {
                 lines.push(line(ended, 2, format!("fatal: giving up with code {code}")));
@@ -73,6 +74,8 @@ impl World {
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
+        lines.extend(self.patroni_line(task, ended).map(|(at, text)| line(at, 2, text)));
+        lines.sort_by_key(|line| line.at);
         lines
     }
 

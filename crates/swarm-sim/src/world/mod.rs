@@ -8,6 +8,7 @@
 
 mod agent;
 mod configs;
+pub mod control_plane;
 mod events;
 mod global;
 mod id;
@@ -16,6 +17,7 @@ mod jobs;
 mod logs;
 pub mod model;
 mod nodes;
+mod patroni;
 mod pull;
 pub mod render;
 mod replicated;
@@ -41,6 +43,7 @@ pub use id::Rng;
 use images::Registries;
 pub use logs::LogLine;
 use model::{Config, Id, MILLI, Nanos, Network, Node, Service, Task, TaskSlot};
+pub use patroni::Patroni;
 pub use pull::{PullError, PullOverride};
 use restart::{RestartCount, RestartDelay};
 use rollout::Rollout;
@@ -114,6 +117,7 @@ enum Timer {
     Monitored(Id, u64),
     NodeFlip(Id, u32),
     Role(Id),
+    DatabaseTask(String),
     Later(String),
 }
 
@@ -142,6 +146,12 @@ pub struct World {
     pub interrupted_starts: u32,
     /// The number of tasks for which a network has addresses, by its name; other networks have enough.
     pub addresses: BTreeMap<String, usize>,
+    /// The control plane of pgEdge, if one runs.
+    pub control_plane: Option<control_plane::ControlPlane>,
+    /// The Patroni clusters by scope.
+    patroni: BTreeMap<String, Patroni>,
+    /// The orders of the execs that were not started yet.
+    execs: BTreeMap<String, Value>,
     /// Id of the swarm.
     pub swarm: Id,
     now: Nanos,
@@ -183,6 +193,9 @@ impl World {
             documents: BTreeMap::new(),
             interrupted_starts: 0,
             addresses: BTreeMap::new(),
+            control_plane: None,
+            patroni: BTreeMap::new(),
+            execs: BTreeMap::new(),
             swarm,
             now,
             index: 10,
@@ -279,6 +292,7 @@ impl World {
             Timer::Monitored(id, number) => self.monitored(&id, number),
             Timer::NodeFlip(id, flip) => self.node_flips(&id, flip),
             Timer::Role(id) => self.role_took_effect(&id),
+            Timer::DatabaseTask(id) => self.database_task_goes_on(&id),
             Timer::Later(what) => self.due.push(what),
         }
     }
@@ -287,7 +301,10 @@ impl World {
     fn settle(&mut self) {
         while let Some(note) = self.notes.pop_front() {
             match note {
-                PendingEvent::Task(id) => self.task_changed(&id),
+                PendingEvent::Task(id) => {
+                    self.patroni_sees(&id);
+                    self.task_changed(&id);
+                }
                 PendingEvent::Service(id) => self.plant(2 * MILLI, Timer::Reconcile(id)),
                 PendingEvent::Node(id) => self.node_changed(&id),
             }

@@ -143,6 +143,8 @@ pub struct Task {
     pub step: u32,
     /// The observed and desired state for which the next step on the node was scheduled.
     pub planned: Option<(TaskState, TaskState)>,
+    /// What its command printed, if the simulator runs that itself.
+    pub output: Option<String>,
     /// Set when the node has received the assignment; not used yet.
     pub logged: bool,
 }

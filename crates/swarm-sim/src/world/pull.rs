@@ -199,6 +199,9 @@ impl World {
         if task.spec.named.is_none() {
             return Behaviour::NoProgram;
         }
+        if task.output.is_some() {
+            return Behaviour::Exit { after: 200 * MILLI, code: 0 };
+        }
         let variables = task.spec.container("Env").and_then(Value::as_array).into_iter().flatten();
         let mut own = variables.filter_map(|variable| variable.as_str()?.strip_prefix("SIM_BEHAVIOUR="));
         if let Some(behaviour) = own.find_map(Behaviour::of) {

@@ -171,6 +171,12 @@ impl World {
             let _ = write!(out, ",\"ContainerStatus\":{{\"ContainerID\":\"{id}\",\"PID\":{pid},\"ExitCode\":{exit}}}");
         }
         let _ = write!(out, ",\"PortStatus\":{{}}}},\"DesiredState\":\"{}\"", task.desired.word());
+        if let Some(address) = super::patroni::address(task) {
+            let _ = write!(
+                out,
+                ",\"NetworksAttachments\":[{{\"Network\":{{\"ID\":\"net\"}},\"Addresses\":[\"{address}/8\"]}}]"
+            );
+        }
         if minor >= 44 {
             out.push_str(",\"Volumes\":null");
         }

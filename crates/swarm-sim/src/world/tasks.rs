@@ -73,6 +73,7 @@ impl World {
             iteration,
             step: 0,
             planned: None,
+            output: None,
             logged: false,
         };
         self.tasks.insert(Id::clone(&id), task);

@@ -6,7 +6,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::screens::commands;
 use pinnace_core::check;
+use pinnace_core::finding::Severity;
 use pinnace_core::id::NodeId;
 use pinnace_core::recording::{ASK_AGAIN, failed_image_queries};
 use pinnace_core::registry::{Fact, FactQuery};
@@ -41,6 +43,8 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         if is_shown || state.fleet.listed.contains(&cluster) {
             let one = &mut state.model.clusters[cluster];
             wants = failed_image_queries(&one.world, &mut one.facts, state.model.now);
+            let is_close = is_shown && at_keys;
+            wants.extend(one.world.watch_databases(&mut one.facts, is_close, state.model.now));
             wants.extend(searched(state, cluster));
         }
         if is_shown && at_keys {
@@ -96,6 +100,15 @@ pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
         }
         effects.push(Effect::Refresh { cluster });
     }
+}
+
+/// Asks the Patroni of the selected group, with an exec or a job if that is needed.
+pub(super) fn ask_patroni(state: &mut State, effects: &mut Vec<Effect>) {
+    let selection = state.top().selection(&state.model);
+    let (cluster, Ok(query)) = (selection.cluster, commands::patroni_query(&state.model, &selection)) else { return };
+    let want = state.model.clusters[cluster].facts.renew_database(query, Duration::ZERO, state.model.now);
+    ask(state, cluster, &[want].into(), effects);
+    state.model.say(Severity::Info, "asking Patroni …", "");
 }
 
 fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effects: &mut Vec<Effect>) {

@@ -302,6 +302,7 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             screen.refresh(model);
         }
         Action::Tour => tour::toggle(&mut state.model),
+        Action::AskDatabase => data_requests::ask_patroni(state, effects),
         Action::Mouse => state.model.mouse.is_on = !state.model.mouse.is_on,
         Action::DetailsPane => details::turn(&mut state.model, &mut state.fleet),
         Action::CopyFix => copy_fix(state, effects),

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::databases::patroni::Source;
+use pinnace_core::databases::{DatabaseQuery, Effort};
+use pinnace_core::finding::Severity;
 use pinnace_core::registry::{FactQuery, FactUpdate, LookupError};
 use pinnace_core::world::Observation;
 
@@ -48,6 +51,7 @@ fn is_about_services(seen: &Observation) -> bool {
             | Observation::GoneServices(_)
             | Observation::Running { .. }
             | Observation::Tasks { .. }
+            | Observation::Database(..)
     )
 }
 
@@ -76,6 +80,19 @@ pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: FactQuery, why
 
 /// Takes the answer to a query.
 pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
+    if let FactUpdate::Database(DatabaseQuery { effort: Effort::Ask, .. }, report, _) = &learned {
+        match report.survey().map(|survey| (&survey.silence, survey.source)) {
+            Some((Some(why), _)) => state.model.say(
+                Severity::Warning,
+                format!("Patroni cannot be reached: {why}"),
+                "name its port in the label `pinnace.patroni`",
+            ),
+            Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no member of Patroni answered", ""),
+            Some((None, source)) => {
+                state.model.say(Severity::Info, format!("Patroni answered, by {}", source.label()), "")
+            }
+        }
+    }
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let reference = match &learned {
         FactUpdate::Image(reference, _) | FactUpdate::ImageInfo(reference, _) => Some(reference.clone()),
@@ -85,6 +102,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Engine(..)
         | FactUpdate::Versions(_)
         | FactUpdate::Secret(..)
+        | FactUpdate::Database(..)
         | FactUpdate::Login(..) => None,
     };
     one.recorder.registries.learn(&mut one.facts, learned);

@@ -18,13 +18,14 @@ const MOST: usize = 50;
 const TROUBLE: &str = "trouble";
 
 /// The states that `state:` can name.
-const STATES: [HealthState; 13] = [
+const STATES: [HealthState; 14] = [
     HealthState::Failing,
     HealthState::CrashLoop,
     HealthState::Restarting,
     HealthState::Missing,
     HealthState::NodeDown,
     HealthState::Paused,
+    HealthState::Degraded,
     HealthState::Pending,
     HealthState::Updating,
     HealthState::Starting,

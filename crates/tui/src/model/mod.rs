@@ -92,7 +92,11 @@ impl Focus {
 impl Model {
     pub(crate) fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
         let known = |one: ClusterState| ClusterState {
-            facts: one.facts.with_contracts(&config.contracts).with_bases(&config.settings.bases),
+            facts: one
+                .facts
+                .with_contracts(&config.contracts)
+                .with_bases(&config.settings.bases)
+                .with_control_plane(config.settings.control_plane(&one.name)),
             world: one.world.with_stuck_time(config.settings.stuck()),
             ..one
         };

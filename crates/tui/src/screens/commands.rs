@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::ChangeEntry;
@@ -149,6 +150,32 @@ pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
     }
     let (group, scope) = with_members(model, selection)?;
     Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same }))
+}
+
+/// Returns the query that asks the Patroni of the selected group.
+pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<DatabaseQuery, Unavailable> {
+    let (one, group) = (&model.clusters[selection.cluster], selection.group()?);
+    let has_members = one
+        .world
+        .database_report(group)
+        .and_then(DatabaseReport::survey)
+        .is_some_and(|survey| !survey.clusters.is_empty());
+    let query = has_members.then(|| one.world.database_query(group, Effort::Ask, &one.facts)).flatten();
+    let query =
+        query.ok_or_else(|| Unavailable::Obstacle("no member of a Patroni cluster is known here".to_owned()))?;
+    if model.guard(selection.cluster).read_only().is_some() { Err(Unavailable::ReadOnly) } else { Ok(query) }
+}
+
+/// Plans the update of the selected database's spec in its control plane.
+pub(crate) fn make_permanent(model: &Model, selection: &Selection<'_>) -> Resolution {
+    let (world, group) = (&model.clusters[selection.cluster].world, selection.group()?.clone());
+    if group.kind != GroupKind::Database || world.database_report(&group).is_none() {
+        return Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()));
+    }
+    if world.history(&group).unfinished().is_some() {
+        return Err(Unavailable::Unfinished);
+    }
+    Ok(Intent::plan(selection.cluster, Goal::Permanent { group }))
 }
 
 /// Returns the group and the part of it that a plan would be made for, if it has services.

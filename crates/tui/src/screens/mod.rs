@@ -311,6 +311,8 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::ScaleUp | Action::ScaleDown | Action::SetReplicas => commands::scale(model, selection, action),
         Action::PickImage => commands::pick_image(model, selection),
         Action::NodeActions => Ok(Intent::PickNodeAction(vec![commands::selected_node(model, selection)?.id.clone()])),
+        Action::AskDatabase => commands::patroni_query(model, selection).map(|_| Intent::Console(action)),
+        Action::MakePermanent => commands::make_permanent(model, selection),
         Action::Pins => commands::open_pins(model, selection),
         Action::Logs => commands::open_logs(model, selection),
         Action::Candidates => commands::open_candidates(selection),
@@ -358,6 +360,8 @@ pub(crate) const EVERYWHERE: &[Action] = &[
     Action::SetReplicas,
     Action::Login,
     Action::CopyFix,
+    Action::AskDatabase,
+    Action::MakePermanent,
 ];
 
 /// The services whose log is read.

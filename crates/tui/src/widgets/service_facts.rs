@@ -4,6 +4,7 @@ use pinnace_core::history::{describe_edits, drift, returned};
 use pinnace_core::image::{apart, short};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::world::Membership;
 
 use crate::config::StyleRole;
 use crate::model::badges::{Badge, image_badges};
@@ -28,6 +29,9 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
         let tasks = format!("   {}/{} tasks running{fresh}", health.running, health.desired);
         pair("state", vec![(role, format!("{sign} {}", health.state.label())), (StyleRole::Text, tasks)]);
     }
+    if let Some(member) = cluster.world.membership(service) {
+        pair("database", membership(&member, model));
+    }
     pair("image", vec![(StyleRole::Text, clean(service.image()))]);
     let kind = format!(" {}", group.kind.as_str());
     pair("group", vec![(StyleRole::Text, clean(&group.name)), (StyleRole::Dim, kind)]);
@@ -39,6 +43,12 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
         pair(
             "pinned to",
             vec![(StyleRole::Warning, clean(&due)), (StyleRole::Dim, format!(" · {}", clean(&drift.describe())))],
+        );
+    }
+    if let Some(pin) = cluster.world.managed(group).and_then(|managed| managed.layout.pin(service)) {
+        pair(
+            "its spec",
+            vec![(StyleRole::Text, clean(&short(pin))), (StyleRole::Dim, " · the control plane's pin".to_owned())],
         );
     }
     if let Some(changed) = health.and_then(|health| health.changed.as_ref()) {
@@ -78,6 +88,18 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
         }
     }
     lines
+}
+
+/// Describes a member of a database, with the source and the age of what is known.
+pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
+    let said = match &member.trouble {
+        Some(trouble) if !member.text.starts_with(trouble) => {
+            (StyleRole::Waiting, format!("{}; {trouble}", member.text))
+        }
+        Some(_) => (StyleRole::Waiting, member.text.clone()),
+        None => (StyleRole::Text, member.text.clone()),
+    };
+    vec![said, (StyleRole::Dim, format!(" · {}, {}", member.source, ago_in_words(model, member.at)))]
 }
 
 /// Describes a rollout that the engine paused or took back.

@@ -16,6 +16,7 @@ pub fn state(state: HealthState, ascii: bool) -> &'static str {
         HealthState::Missing => ("∅", "-"),
         HealthState::NodeDown => ("▼", "v"),
         HealthState::Paused => ("‖", "="),
+        HealthState::Degraded => ("▲", "^"),
         HealthState::Pending => ("◔", "~"),
         HealthState::Updating | HealthState::Starting => ("◐", ">"),
         HealthState::Unknown => ("?", "?"),
@@ -34,7 +35,7 @@ pub(crate) fn state_role(state: HealthState) -> StyleRole {
         | HealthState::Restarting
         | HealthState::Missing
         | HealthState::NodeDown => StyleRole::Failing,
-        HealthState::Paused | HealthState::Pending => StyleRole::Waiting,
+        HealthState::Paused | HealthState::Degraded | HealthState::Pending => StyleRole::Waiting,
         HealthState::Updating | HealthState::Starting => StyleRole::Updating,
         HealthState::Unknown => StyleRole::Unknown,
         HealthState::Ok => StyleRole::Ok,

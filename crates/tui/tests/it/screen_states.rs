@@ -265,6 +265,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Record(_)
         | FactQuery::Journal
         | FactQuery::ExternalDeploys(_)
+        | FactQuery::Database(_)
         | FactQuery::Network(_) => return None,
     };
     Some(Msg::QueryAnswered { cluster, learned })

@@ -267,6 +267,17 @@ fn no_finding_is_left_out() {
         Code::NewCombination,
         Code::DatabaseMounts,
         Code::SameDeploy,
+        Code::MemberOrder,
+        Code::ClusterNotWhole,
+        Code::NoReplicaStreams,
+        Code::PatroniPaused,
+        Code::WritesStop,
+        Code::PatroniUnreachable,
+        Code::PatroniLabel,
+        Code::EtcdMajority,
+        Code::ControlPlaneBusy,
+        Code::ControlPlaneRefuses,
+        Code::SpecFromFile,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

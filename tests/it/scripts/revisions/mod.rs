@@ -65,7 +65,7 @@ fn deploy(swarm: &Swarm, service: &str, tag: &str, edit: impl FnOnce(&mut Value)
 }
 
 /// Creates a secret, and returns the list of secrets of a spec that has it.
-fn secret(swarm: &Swarm, name: &str) -> Value {
+pub(super) fn secret(swarm: &Swarm, name: &str) -> Value {
     let id = swarm
         .sim
         .with(|world| world.create_config(ConfigOrSecret::Secrets, &json!({"Name": name, "Data": "eA=="})).unwrap());
@@ -106,7 +106,7 @@ async fn roll_back(operator: &Operator, args: &[&str]) -> Said {
     operator.run(&[&["rollback"], args, &["--settle", "1", "--stuck", "10"]].concat()).await
 }
 
-async fn newest_change(operator: &Operator, group: &str) -> Option<Value> {
+pub(super) async fn newest_change(operator: &Operator, group: &str) -> Option<Value> {
     operator.run(&["history", group, "--json"]).await.exit(0).json()["changes"].as_array().unwrap().first().cloned()
 }
 

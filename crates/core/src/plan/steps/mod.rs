@@ -15,6 +15,8 @@ use self::node::NodeStep;
 use self::scale::ScaleStep;
 use self::unknown::UnknownStep;
 use super::edits::SpecEdit;
+use crate::databases::control_plane::Delegation;
+use crate::databases::patroni::{MemberRule, PlannedRole};
 use crate::id::{NodeId, ServiceId};
 use crate::image::Digest;
 use crate::journal::Direction;
@@ -44,6 +46,10 @@ pub struct Step {
     pub effect: TaskImpact,
     /// What the step does.
     pub kind: StepKind,
+    /// The rules for the members of Patroni clusters that it stops.
+    pub members: Vec<MemberRule>,
+    /// The request to the control plane that carries it out; `None` if pinnace edits the spec.
+    pub via: Option<Box<Delegation>>,
     /// The estimated time until its tasks run; `None` if it is not taken, or an older pinnace planned it.
     pub seconds: Option<u64>,
     /// Set if its stored form names its kind, as in format 3.
@@ -256,6 +262,8 @@ impl Step {
             notes: Vec::new(),
             effect: TaskImpact::default(),
             kind,
+            members: Vec::new(),
+            via: None,
             seconds: None,
             is_tagged: false,
             extra: UnknownKeys::new(),
@@ -298,12 +306,44 @@ impl Step {
 
     /// Returns how the step is taken back once it is done.
     pub fn inverse(&self) -> Inverse {
-        self.described().inverse()
+        match self.described().inverse() {
+            // Each restart of a database is a risk of its own.
+            Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member passed its gate"),
+            Inverse::Restore if self.via.is_some() => Inverse::OnOrder("the control plane has finished it"),
+            inverse => inverse,
+        }
+    }
+
+    /// Returns the word for who else takes part in the step; an older program must not take it alone.
+    pub(super) fn party(&self) -> Option<&'static str> {
+        self.via.as_ref().map(|_| "control-plane").or_else(|| self.members.first().map(|_| "patroni"))
+    }
+
+    /// Returns the rule for the member of a Patroni cluster that the step restarts.
+    pub fn member_rule(&self) -> Option<&MemberRule> {
+        self.members.first().filter(|_| self.image().is_some())
+    }
+
+    /// Returns the role that this member had when the plan was made.
+    pub fn role(&self) -> Option<PlannedRole> {
+        Some(self.member_rule()?.role)
+    }
+
+    /// Describes what is done before the step, a line each: switchovers, and a request that the step before does not share.
+    pub(super) fn prelude(&self, before: Option<&Self>) -> Vec<String> {
+        let switchover = |rule: &MemberRule| {
+            let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
+            format!("switch the primary over from {}; writes pause for seconds", name.unwrap_or_default())
+        };
+        let request = self.via.iter().filter(|_| before.is_none_or(|before| before.via != self.via));
+        let switchovers = self.members.iter().filter(|rule| rule.switches_over && self.action.is_active());
+        switchovers.map(switchover).chain(request.flat_map(|request| request.describe())).collect()
     }
 
     /// Returns the command that does the same without pinnace.
     pub fn command(&self) -> String {
-        self.described().command(self)
+        let prelude = self.prelude(None).into_iter().map(|line| format!("# {line}"));
+        prelude.chain(self.via.is_none().then(|| self.described().command(self))).collect::<Vec<_>>().join("\n")
     }
 
     /// Returns the name by which an operator knows the target.

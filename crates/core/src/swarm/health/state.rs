@@ -15,6 +15,8 @@ pub enum HealthState {
     NodeDown,
     /// The rollout, or the engine's rollback, is paused after a failure; some tasks run, and none is in a crash loop.
     Paused,
+    /// Its task runs, but as a member of a database it does not work: it does not stream, or there is no primary.
+    Degraded,
     /// Tasks are pending: wanted, but not running yet.
     Pending,
     /// A rollout is in progress.
@@ -41,6 +43,7 @@ impl HealthState {
             Self::Missing => "missing",
             Self::NodeDown => "node-down",
             Self::Paused => "paused",
+            Self::Degraded => "degraded",
             Self::Pending => "pending",
             Self::Updating => "updating",
             Self::Starting => "starting",
@@ -53,7 +56,11 @@ impl HealthState {
 
     /// Returns whether the state needs attention from an operator.
     pub fn is_trouble(self) -> bool {
-        self.is_loop() || matches!(self, Self::Failing | Self::Missing | Self::NodeDown | Self::Paused | Self::Pending)
+        self.is_loop()
+            || matches!(
+                self,
+                Self::Failing | Self::Missing | Self::NodeDown | Self::Paused | Self::Degraded | Self::Pending
+            )
     }
 
     /// Returns whether tasks start and end again and again.

@@ -6,7 +6,6 @@ use super::Turn;
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
-use super::spec_edit::{RETRY, TRIES};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::docker::{PacedUpdate, SourceSpec};
@@ -23,7 +22,7 @@ use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_image};
 use pinnace_core::plan::{Pace, PaceChoice, PaceMeans};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::LookupError;
-use pinnace_core::swarm::{PLACEMENT, SpecCopy};
+use pinnace_core::swarm::{PLACEMENT, SpecCopy, Task, TaskState};
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
 
 impl SpecEditor for ImageStep {
@@ -129,9 +128,18 @@ impl SpecEditor for ImageStep {
             seen.revision.service.view_rollback_as_update();
         }
         let aim = Aim { image: self.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
+        let mut gate = std::mem::take(&mut memory.gate);
         let look = memory.take_in(watch, &seen, aim);
-        let verdict = assess_image(&look);
+        let starts = |task: &Task| {
+            task.desired == TaskState::Running && matches!(task.state, TaskState::Starting | TaskState::Running)
+        };
+        let has_started = look.tasks.iter().any(|task| starts(task) && look.is_fresh(task));
+        let verdict = run.hold_at_gate(watch, &mut gate, assess_image(&look), has_started).await;
         service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
+        if let Some(problem) = gate.failure {
+            return Some(WatchEnd::Failed(problem));
+        }
+        memory.gate = gate;
         let end = memory.follow(run, watch, &seen, verdict).await?;
         let had_tasks = direction == Direction::Forward && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
@@ -153,24 +161,9 @@ async fn find_copy(
     copy: &SpecCopy,
     image: &str,
 ) -> Result<SourceSpec, Problem> {
-    let mut tries = 0;
-    loop {
-        match docker.find_copy(now, copy, image).await {
-            Ok(Some(source)) => return Ok(source),
-            Ok(None) => {
-                let hint = "deploy that revision again; `pinnace history SERVICE` (`B`) lists what is left";
-                return Err(Problem::new("not started: the engine's copy of the revision is gone", hint));
-            }
-            Err(fault) if tries >= TRIES => {
-                return Err(Problem::new(
-                    format!("not started, because its tasks cannot be read: {fault}"),
-                    fault.hint(),
-                ));
-            }
-            Err(_) => tries += 1,
-        }
-        tokio::time::sleep(RETRY).await;
-    }
+    let hint = "deploy that revision again; `pinnace history SERVICE` (`B`) lists what is left";
+    let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
+    service::patiently(|| docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
 /// Returns why no node can run a new task: the update would only stop the old one.

@@ -1,6 +1,8 @@
 //! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
 
+mod delegate;
 mod image;
+mod members;
 mod node;
 mod policies;
 mod scale;
@@ -48,6 +50,9 @@ pub(super) trait Driver: Sync {
 }
 
 pub(super) fn driver(step: &Step) -> &dyn Driver {
+    if let Some(request) = &step.via {
+        return &**request;
+    }
     match &step.kind {
         StepKind::Image(step) => step,
         StepKind::Scale(step) => step,
@@ -66,6 +71,7 @@ impl Driver for UnknownStep {
 impl ChangeRun {
     /// Takes a step, or takes it back.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
+        let at = self.instead.take().unwrap_or(at);
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
         let mut together = self.together(&step, direction);
         // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Turn;
+use super::members::GateMemory;
 use super::spec_edit::watch::{Watch, WatchEnd, failure};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
 use crate::cluster::Cluster;
@@ -78,10 +79,18 @@ pub(super) async fn tasks(docker: &Docker, id: &ServiceId) -> Result<Vec<Task>, 
 
 /// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
 pub(super) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
+    let tasks = patiently(|| tasks(docker, id)).await?;
+    Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
+}
+
+/// Repeats a read of tasks without which a step cannot start.
+pub(super) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
+    read: impl Fn() -> F,
+) -> Result<T, Problem> {
     let mut tries = 0;
     loop {
-        match tasks(docker, id).await {
-            Ok(tasks) => return Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect())),
+        match read().await {
+            Ok(read) => return Ok(read),
             Err(fault) if tries >= TRIES => {
                 return Err(Problem::new(
                     format!("not started, because its tasks cannot be read: {fault}"),
@@ -153,6 +162,7 @@ impl Reading {
         // The hash of the rest has the parts that a revision replaces.
         let restores = step.image().is_some_and(|image| image.restore().is_some());
         if restores
+            || step.via.is_some()
             || self.revision.fields(watch.turn) != EditedFieldsState::Target
             || self.revision.has_planned_rest(step)
         {
@@ -189,6 +199,7 @@ pub(super) struct ServiceMemory {
     continued: u32,
     /// The most tasks that counted as up because they had completed.
     completed: usize,
+    pub gate: GateMemory,
 }
 
 impl ServiceMemory {

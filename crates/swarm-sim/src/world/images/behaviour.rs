@@ -21,6 +21,8 @@ pub enum Behaviour {
     Unhealthy,
     /// Runs; its health check passes after the given time.
     HealthyAfter(Nanos),
+    /// Runs and is healthy, and as a replica of Patroni never streams.
+    NoStream,
     /// Ignores the stop signal; only SIGKILL stops it.
     Stubborn,
     /// Runs and logs a line at the given interval.
@@ -34,7 +36,7 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
+    /// `healthy-after:SECONDS`, `no-stream`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;
@@ -50,6 +52,7 @@ impl Behaviour {
             "oneshot" => Self::Exit { after: SECOND / 10, code: 0 },
             "unhealthy" => Self::Unhealthy,
             "healthy-after" => Self::HealthyAfter(nanos(number()??)?),
+            "no-stream" => Self::NoStream,
             "stubborn" => Self::Stubborn,
             "chatty" => Self::Chatty(nanos(number().flatten().unwrap_or(1.0))?),
             "long-lines" => Self::LongLines(text.split_once(':')?.1.parse().ok()?),

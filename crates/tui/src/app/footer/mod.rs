@@ -321,6 +321,8 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         | Action::ToPin
         | Action::AcceptDrift
         | Action::Why
+        | Action::AskDatabase
+        | Action::MakePermanent
         | Action::NodeActions
         | Action::ScaleUp
         | Action::ScaleDown
@@ -350,10 +352,23 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         Action::AcceptDrift if selection.service_id().is_ok_and(|id| state.model.cluster().returned.contains(id)) => {
             wanted.insert(wanted.len().min(1), one);
         }
-        // Near the front if there is drift to resolve, or a pending task to explain.
-        Action::ToPin | Action::Why => wanted.insert(wanted.len().min(1), one),
+        // Every database of pgEdge can have it; it is of use where the next update would undo what runs.
+        Action::MakePermanent if state.context() != KeyContext::Change && !differs_from_spec(state, selection) => {}
+        // Near the front if there is drift to resolve, a pending task to explain, or a database to ask.
+        Action::ToPin | Action::Why | Action::AskDatabase | Action::MakePermanent => {
+            wanted.insert(wanted.len().min(1), one)
+        }
         _ => wanted.push(one),
     }
+}
+
+/// Returns whether the control plane pins a service of the selected group to another image than it runs.
+fn differs_from_spec(state: &State, selection: &Selection<'_>) -> bool {
+    let world = &state.model.clusters[selection.cluster].world;
+    let Some((group, managed)) = selection.group().ok().and_then(|group| Some((group, world.managed(group)?))) else {
+        return false;
+    };
+    world.members(group).any(|one| managed.layout.pin(one).is_some_and(|pin| !one.image().starts_with(pin)))
 }
 
 /// Adds one entry for the keys that change the number of replicas.

@@ -30,10 +30,12 @@ const OF_ALL_ROWS: [Action; 8] = [
 ];
 
 /// The keys that depend on the row, beside them.
-const OF_THE_ROW: [Action; 10] = [
+const OF_THE_ROW: [Action; 12] = [
     Action::Rollback,
     Action::Candidates,
     Action::Why,
+    Action::AskDatabase,
+    Action::MakePermanent,
     Action::NodeActions,
     Action::ToPin,
     Action::AcceptDrift,

@@ -19,6 +19,7 @@ use crate::screens::fleet::order::FleetOrder;
 use crate::screens::fleet::rows::{ClusterRow, FleetRow, GroupRow, RecentServiceChange, ServiceProblem, ServiceRow};
 use crate::widgets::counts::counts;
 use crate::widgets::line_builder::{LineBuilder, ascii, plain_line};
+use crate::widgets::service_facts::membership;
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
 use crate::wrap::{end, left_middle, middle, right, width};
@@ -199,6 +200,11 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
     };
     match (row.lines, &row.changed, &row.wrong) {
         (0, ..) => {}
+        (count, changed, None) if row.membership.is_some() => {
+            let changed = changed.as_ref().filter(|_| count > 1);
+            lines.extend(changed.map(|changed| below(happened(row, changed, model, room_below))));
+            lines.extend(row.membership.as_ref().map(|member| below(membership(member, model))));
+        }
         (1, Some(changed), Some(wrong)) => {
             let was = format!(" · {}", was(changed, model));
             let mut parts = problem_parts(row, wrong, model, (room_below.saturating_sub(width(&was)), false));
@@ -257,6 +263,10 @@ fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by
         let pause = if row.marks.contains(&Badge::Paused) { Badge::Paused.label() } else { "" };
         let gap = if pause.is_empty() { 0 } else { 2 };
         pen.column(role, &wrong.text, cells.saturating_sub(width(pause) + gap)).gap(gap).put(StyleRole::Waiting, pause);
+        return;
+    }
+    if let (0, Some(trouble)) = (row.lines, row.membership.as_ref().and_then(|member| member.trouble.as_ref())) {
+        pen.column(StyleRole::Waiting, trouble, cells);
         return;
     }
     // Where the digest has a column, the pin has one as well.

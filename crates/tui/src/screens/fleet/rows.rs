@@ -18,6 +18,7 @@ use pinnace_core::pins::PinDoc;
 use pinnace_core::registry::Facts;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service};
 use pinnace_core::time::Time;
+use pinnace_core::world::Membership;
 use pinnace_core::world::World;
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
@@ -245,6 +246,8 @@ pub struct ServiceRow {
     pub changed: Option<RecentServiceChange>,
     /// The current problem.
     pub wrong: Option<ServiceProblem>,
+    /// Its role in a database; the line for the problem has it while there is no other.
+    pub membership: Option<Box<Membership>>,
     /// The number of detail lines below the row, for `changed` and `wrong`; fewer if the page has no room.
     pub lines: usize,
     /// The title of the cluster, in a flat list.
@@ -259,7 +262,7 @@ impl ServiceRow {
 
     /// Returns the number of detail lines that the row has if there is room for all.
     pub(crate) fn all_lines(&self) -> usize {
-        usize::from(self.changed.is_some()) + usize::from(self.wrong.is_some())
+        usize::from(self.changed.is_some()) + usize::from(self.wrong.is_some() || self.membership.is_some())
     }
 }
 

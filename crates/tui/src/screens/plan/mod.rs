@@ -15,7 +15,7 @@ use pinnace_core::id::ServiceId;
 use pinnace_core::name_list::plural;
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget,
-    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, identity, plan,
+    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, identity, plan,
 };
 use pinnace_core::registry::{Fact, FactQuery};
 use pinnace_core::sanitize::clean;
@@ -199,6 +199,16 @@ impl PlanState {
         }
     }
 
+    /// Returns whether the plan goes through the control plane, or says why it cannot.
+    pub(crate) fn is_delegated(&self) -> bool {
+        let plan = &self.shown.plan;
+        let is_by_setting = || {
+            plan.steps.iter().any(|step| step.via.is_some())
+                || plan.findings.iter().any(|one| one.is(Code::ControlPlaneRefuses))
+        };
+        self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
+    }
+
     fn needs_pauses(&self) -> bool {
         self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
     }
@@ -272,6 +282,7 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     if matches!(goal, Goal::Back { .. }) {
         one.facts.forget_secrets();
     }
+    one.facts.forget_databases(goal.group());
     let draft = plan(goal, &PlanOptions::default(), &one.world, &one.facts, now);
     let mut images: BTreeSet<String> =
         draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
@@ -310,6 +321,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::StopFirst,
     Action::Override,
     Action::Newest,
+    Action::Via,
     Action::WholeDeploy,
     Action::AllAtOnce,
     Action::Values,
@@ -420,6 +432,7 @@ impl Screen for PlanState {
             | Action::StopFirst
             | Action::Override
             | Action::Newest
+            | Action::Via
             | Action::WholeDeploy
             | Action::AllAtOnce => {
                 choose(model, self, action);
@@ -456,6 +469,7 @@ impl Screen for PlanState {
             Action::ToggleFold => "restore",
             Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
             Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
+            Action::Via if self.is_delegated() => "direct",
             Action::StepMode if self.stepping == PauseMode::On => "no pauses",
             Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
             Action::StartFirst if self.options.replacing == UpdateOrderOption::StartFirst => "own order",
@@ -483,6 +497,7 @@ impl Screen for PlanState {
             (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
                 FooterPlace::Leading(WAYS_OUT)
             }
+            (Action::Via, false) => FooterPlace::Hidden,
             // No file describes nodes.
             (Action::CopyFix, false) if self.goal.group().kind == GroupKind::Nodes => FooterPlace::Hidden,
             _ => FooterPlace::Usual,
@@ -572,6 +587,9 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
         match (action, &mut plan.goal) {
             (Action::Credentials, _) => plan.options.sending = sending,
             (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
+            (Action::Via, _) => {
+                plan.options.via = Some(if plan.is_delegated() { Via::Direct } else { Via::ControlPlane })
+            }
             (Action::WholeDeploy, _) => plan.options.rollback.whole_deploy = !whole_deploy,
             (Action::AllAtOnce, _) => plan.options.rollback.all_at_once = !all_at_once,
             (Action::Override, _) if guess.is_none() => plan.options.allow.clear(),

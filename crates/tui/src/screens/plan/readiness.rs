@@ -3,6 +3,7 @@
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
 use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, needs_stop_first};
 use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::GroupKind;
 use pinnace_core::world::ConnectionState;
 
 use crate::action::Action;
@@ -70,6 +71,21 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         }
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold => {
             parts::check(model, screen, action)
+        }
+        Action::Via if !matches!(screen.goal, Goal::Pins { .. }) => {
+            Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
+        }
+        Action::Via
+            if plan.group.kind != GroupKind::Database
+                || (model.clusters[screen.cluster].world.database_report(&plan.group).is_none()
+                    && !screen.is_delegated()) =>
+        {
+            Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()))
+        }
+        Action::MoveUnitDown | Action::MoveUnitUp
+            if plan.steps.iter().any(|step| step.via.is_some() || step.role().is_some()) =>
+        {
+            Err(Unavailable::Obstacle("the database decides the order of this plan".to_owned()))
         }
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),

@@ -123,7 +123,16 @@ impl PlanList {
         let names = units().map(|step| width(&step.short_name())).max().unwrap_or(0);
         let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
         let actions = if units().any(|step| step.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
-        let page = PlanView { model, theme, screen, room, names, actions, beside, is_short: units().count() <= FEW };
+        let page = PlanView {
+            model,
+            theme,
+            screen,
+            room,
+            names,
+            actions,
+            beside,
+            is_short: units().count() <= FEW && units().all(|step| step.role().is_none() && step.via.is_none()),
+        };
         let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
         for plan in screen.each() {
             let page = PlanView { screen: plan, ..page };
@@ -198,6 +207,9 @@ impl<'a> PlanView<'a> {
         }
         let mut row = 0;
         for (at, step) in plan.steps.iter().enumerate() {
+            for line in plan.prelude(at) {
+                self.text(StyleRole::Accent, &line.replace('→', symbols::arrow(ascii(self.model))), lines);
+            }
             let (from, parts) = (lines.len(), step.parts().len());
             lines.push(self.step_line(at, step));
             self.parts(step.parts(), lines);
@@ -229,6 +241,9 @@ impl<'a> PlanView<'a> {
         pen.gap(2).put(StyleRole::Dim, &format!("{:>2}", at + 1)).gap(2).column(role, action, self.actions);
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
 
+        if let Some(role) = step.role() {
+            pen.column(StyleRole::Dim, role.label(), 14);
+        }
         let is_image = step.image().is_some();
         // The other parts of a rollback have rows of their own.
         let images = |image: &ImageStep| Values { from: image_at(&image.from.image), to: image_at(&image.to.image) };

@@ -43,6 +43,8 @@ impl Planner<'_> {
             // What others deployed and a console saw running is a proof like any other.
             self.wants.insert(FactQuery::ExternalDeploys(self.group.clone()));
         }
+        // Members that do not stream count as failing.
+        self.survey(self.group, |service| scope.names(&service.member, &service.name));
         let mut ways = match to {
             Some(RollbackChoice::Change(change)) => self.before_change(scope, change),
             Some(RollbackChoice::Image(text)) => self.chosen(scope, text),

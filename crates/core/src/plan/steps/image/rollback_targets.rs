@@ -65,7 +65,17 @@ impl Planner<'_> {
             let names: Vec<String> = without.iter().map(|service| service.name.clone()).collect();
             self.nowhere(scope, None, &names, !ways.is_empty());
         }
-        let others = services.iter().filter(|service| !fails(service));
+        let (peers, others): (Vec<_>, Vec<_>) =
+            services.iter().filter(|service| !fails(service)).partition(|one| self.shares_build(one, &ways));
+        for peer in peers {
+            let way = if let TargetSearch::Found(way) = self.search(peer) {
+                Some(*way)
+            } else {
+                self.same_deploy(peer, &ways)
+            };
+            ways.extend(way.map(|way| (peer.clone(), way)));
+        }
+        let others = others.into_iter();
         let others: Targets =
             others.filter_map(|service| Some((service.clone(), self.same_deploy(service, &ways)?))).collect();
         if self.options.rollback.whole_deploy {
@@ -78,6 +88,18 @@ impl Planner<'_> {
             self.findings.push(finding.hint("`A` (`--whole-deploy`) rolls all of it back"));
         }
         ways
+    }
+
+    /// Returns whether a member of a Patroni cluster has the image that another one is rolled back from. As the primary, it
+    /// does not show that it cannot stream.
+    fn shares_build(&self, service: &Service, failing: &Targets) -> bool {
+        let Some((cluster, _)) = self.world.survey(self.group).and_then(|survey| survey.find(&service.id)) else {
+            return false;
+        };
+        let leaves = |(other, way): &&(Service, RollbackTarget)| {
+            other.image() == service.image() && way.places.image != other.image()
+        };
+        failing.iter().filter(leaves).any(|(other, _)| cluster.member(&other.id).is_some())
     }
 
     fn search(&self, service: &Service) -> TargetSearch {

@@ -99,6 +99,7 @@ impl<'a> Planner<'a> {
             open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
         if !leaving.is_empty() {
             self.wants.extend(queries(self.world, &leaving));
+            self.findings.extend(super::etcd_majority::findings(self.world, &leaving));
         }
         // No node may take the tasks of another one that is drained before it.
         let pauses =
@@ -223,6 +224,9 @@ impl Planner<'_> {
                 return String::new();
             };
             let group = GroupKey::of(service);
+            if self.world.survey(&group).is_some_and(|survey| survey.find(&service.id).is_some()) {
+                return "its cluster lacks this member until the node is active again".to_owned();
+            }
             let mut others = self.world.members(&group).filter(|other| other.id != service.id).filter_map(Database::of);
             let hint = "it seems to be a member of a database: fail over first if it is the primary";
             return if others.any(|other| database.is_peer_of(&other)) { hint.to_owned() } else { String::new() };

@@ -11,6 +11,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt as _};
 
 use self::watch::{Posted, Watch, WatchEnd, converge};
+use super::members::Clearance;
 use super::{Driver, Turn};
 use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
@@ -289,7 +290,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
     let is_forward = direction == Direction::Forward;
     let state = if is_forward { StepState::Updating } else { StepState::RollingBack };
     let superseded = |why| Ok(UpdateResult::Superseded(K::Revision::overtaken(why)));
-    let (mut tries, mut ready) = (0, None::<Preparation>);
+    let (mut tries, mut ready, mut is_clear) = (0, None::<Preparation>, step.members.is_empty());
     loop {
         let revision = match (read(kind, run, &mut tries).await?, kind.removal()) {
             (Some(revision), _) => revision,
@@ -309,6 +310,14 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         let is_first = ready.is_none();
         if is_forward && is_first && run.stops_for_others(at, step).await? {
             return Ok(UpdateResult::Stopped);
+        }
+        if !std::mem::replace(&mut is_clear, true) {
+            match run.clear_way(turn).await? {
+                // That may have taken long.
+                Clearance::Clear => continue,
+                Clearance::Refused(problem) => return Ok(UpdateResult::Refused(problem)),
+                Clearance::Later => return Ok(UpdateResult::Stopped),
+            }
         }
         if tries >= TRIES {
             // The POST may still be carried out: the slot keeps naming it, and a later owner fences it first.

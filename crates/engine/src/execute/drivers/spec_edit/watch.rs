@@ -70,7 +70,7 @@ impl<T: PartialEq> Since<T> {
 }
 
 /// A step whose edits are in the spec.
-pub(super) struct Posted<'a, K> {
+pub struct Posted<'a, K> {
     pub kind: &'a K,
     pub turn: Turn<'a>,
     /// The ids of the tasks from before the update, if this process posted it.
@@ -79,7 +79,10 @@ pub(super) struct Posted<'a, K> {
 
 /// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
 /// then watched like those of any other rollback.
-pub(super) async fn converge<K: SpecEditor>(run: &mut ChangeRun, steps: Vec<Posted<'_, K>>) -> Result<(), LeaseLost> {
+pub(in crate::execute::drivers) async fn converge<K: SpecEditor>(
+    run: &mut ChangeRun,
+    steps: Vec<Posted<'_, K>>,
+) -> Result<(), LeaseLost> {
     let begin = |run: &mut ChangeRun, Posted { kind, turn, known }| {
         let mut watch = Watch::begin(run, turn);
         let memory = K::begin_watch(kind, run, &mut watch, known);

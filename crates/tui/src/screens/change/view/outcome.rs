@@ -14,7 +14,7 @@ use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{HealthState, Service, Task, TaskState};
 use ratatui::text::Line;
 
-use crate::action::Action;
+use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::changes::find;
 use crate::screens::Screen as _;
@@ -127,8 +127,12 @@ impl<'a> ChangeView<'a> {
         }
         self.attention_after_end(lines);
         if state == ChangeState::Done {
+            let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
+            let key =
+                self.model.config.keymap.keys_for(KeyContext::Change, Action::MakePermanent).filter(|_| is_managed);
+            let way = key.map(|key| format!("; {key} makes it last")).unwrap_or_default();
             for message in self.overwritten() {
-                self.say(StyleRole::Text, &format!("Not permanent: {}.", clean(message)), lines);
+                self.say(StyleRole::Text, &format!("Not permanent: {}{way}.", clean(message)), lines);
             }
         }
         // A change in several clusters has a way back in each.

@@ -77,6 +77,9 @@ impl ChangeView<'_> {
             self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
         }
         if focus && step.ended.is_none() {
+            step.log
+                .iter()
+                .for_each(|line| self.below(StyleRole::Dim, &format!("control plane: {}", clean(line)), lines));
             self.in_work(at, step, lines);
         }
         if let Some(failed) = self.screen.failed.as_ref().filter(|failed| focus && failed.unit == at) {

@@ -45,7 +45,9 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
     let pin = pins.and_then(|doc| doc.effective(group, service));
     let changed = changed(view, group, service, health);
     let wrong = wrong(view, service, health);
-    let lines = usize::from(changed.is_some()) + usize::from(wrong.is_some());
+    let membership = view.world.membership(service).filter(|_| wrong.is_none()).map(Box::new);
+    let lines = usize::from(changed.is_some()) + usize::from(wrong.is_some() || membership.is_some());
+    let in_spec = || view.world.managed(group)?.layout.pin(service).map(|_| "spec".to_owned());
     let mut marks = badges((view.world, view.facts), service, view.due(group, pins, service).is_some());
     if wrong.as_ref().is_some_and(|wrong| wrong.cause.is_some()) {
         // The detail line states the cause in full.
@@ -66,17 +68,20 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         fresh: health.fresh,
         image: clean(service.image()),
         // The column has room for one word: how far the pin reaches.
-        pin: pin.map(|(key, _)| match key {
-            PinScope::Group => group.kind.as_str().to_owned(),
-            PinScope::Member(name) => clean(name),
-            PinScope::Service(_) => "service".to_owned(),
-        }),
+        pin: pin
+            .map(|(key, _)| match key {
+                PinScope::Group => group.kind.as_str().to_owned(),
+                PinScope::Member(name) => clean(name),
+                PinScope::Service(_) => "service".to_owned(),
+            })
+            .or_else(in_spec),
         marks,
         is_old: is_old(view.world),
         since: health.since,
         since_is_least: health.since_is_least,
         changed,
         wrong,
+        membership,
         lines,
         cluster: view.flat.map(clean),
     }
@@ -120,6 +125,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
         since_is_least: false,
         changed: Some(RecentServiceChange::Gone { sum: clean(&entry.slot.labels.sum), at }),
         wrong: None,
+        membership: None,
         lines: 1,
         cluster: view.flat.map(clean),
     }

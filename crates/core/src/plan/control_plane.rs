@@ -1,0 +1,397 @@
+//! Plans for the databases of pgEdge's control plane: the warning while it is at work, and steps that it carries out itself.
+//!
+//! Each of its updates brings all services to the spec. So a request also keeps the db nodes that it is not about as they run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::planner::Planner;
+use super::{Goal, ImageStep, SpecImage, Step, StepAction, StepKind, TaskImpact, Via, edits};
+use crate::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
+use crate::databases::{DatabaseReport, Effort, Respondent};
+use crate::finding::{Code, Finding, Severity};
+use crate::image::{ImageRef, digest_of};
+use crate::image_tag::PgEdgeTag;
+use crate::pins::{self, MANIFEST, PinDoc, PinScope, image_of_manifest};
+use crate::problem::Problem;
+use crate::registry::FactQuery;
+use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
+
+const DIRECT: &str = "`--via direct` (`V`) updates the services themselves";
+
+/// A db node, or a supporting service by its id. Db nodes come first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Node(String),
+    Service(String),
+}
+
+/// What a part is to have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Wish {
+    /// The image in the spec; `None` leaves it to the manifest.
+    pin: Option<String>,
+    /// The image that its services are expected to run then.
+    runs: String,
+    /// Set if the plan is about it; otherwise it is only kept as it runs.
+    is_changed: bool,
+}
+
+/// The pins before and after the plan, and those that the operator named.
+struct PinEdit<'a> {
+    before: PinDoc,
+    after: PinDoc,
+    named: &'a BTreeSet<PinScope>,
+}
+
+impl PinEdit<'_> {
+    fn clears(&self, key: &PinScope) -> bool {
+        !self.after.pins.contains_key(key) && (self.before.pins.contains_key(key) || self.named.contains(key))
+    }
+}
+
+fn tag(image: &str) -> Option<PgEdgeTag> {
+    PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)
+}
+
+fn bare(image: &str) -> &str {
+    image.split('@').next().unwrap_or(image)
+}
+
+impl<'a> Planner<'a> {
+    /// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
+    pub(super) fn ask_control_plane(&mut self, goal: &Goal) {
+        let none = BTreeSet::new();
+        let by_setting =
+            self.facts.control_plane().filter(|one| one.is_default && self.group.kind == GroupKind::Database);
+        let is_chosen = self.options.via.map_or(by_setting.is_some(), |via| via == Via::ControlPlane);
+        let named = match goal {
+            Goal::Permanent { .. } => Some(&none),
+            Goal::Pins { set, .. } if is_chosen => Some(set),
+            _ if self.options.via == Some(Via::ControlPlane) => {
+                let why = "only an edit of the pins goes through the control plane";
+                return self.refuse(Problem::new(
+                    why,
+                    "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last",
+                ));
+            }
+            _ => None,
+        };
+        let query = self
+            .world
+            .database_query(self.group, Effort::Plan, self.facts)
+            .filter(|_| self.group.kind == GroupKind::Database);
+        let Some(mut query) = query else {
+            let why = if self.group.kind == GroupKind::Database {
+                "no control plane is known"
+            } else {
+                "it is no database of pgEdge"
+            };
+            let hint = format!("name its control plane in `[[control_plane]]` of the configuration; {DIRECT}");
+            return named.into_iter().for_each(|_| self.refuse(Problem::new(why, &hint)));
+        };
+        let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return };
+        let of_setting = || self.facts.control_plane()?.spec_file(&self.group.name);
+        *spec_file = self.options.spec_file.clone().or_else(of_setting).filter(|_| named.is_some());
+        let (service, spec_file) = (service.clone(), spec_file.clone());
+        let managed = match self.report(query) {
+            Some(DatabaseReport::Managed(managed)) => managed,
+            Some(DatabaseReport::Silent(why)) if named.is_some() => return self.refuse(Problem::new(why, DIRECT)),
+            _ => return,
+        };
+        self.managed = Some(managed);
+        if let Some(activity) = managed.activity() {
+            let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
+            let finding = Finding::new(severity, Code::ControlPlaneBusy, self.group.to_string(), activity);
+            self.findings
+                .push(finding.hint("wait for its end: it replaces the specs of the services, and undoes what differs"));
+        }
+        let Some(named) = named else { return };
+        let (before, after) = (managed.layout.clone(), managed.layout.clone());
+        let database = self.group.name.clone();
+        let request =
+            Delegation { database, service, before, after, rest: managed.rest.clone(), upgrade: None, spec_file };
+        let edit =
+            PinEdit { before: Self::doc(self.pins_before.as_ref()), after: Self::doc(self.pins_after.as_ref()), named };
+        if let Err(problem) = self.delegate(managed, &edit, request) {
+            self.refuse(problem);
+        }
+    }
+
+    fn refuse(&mut self, Problem { why, hint }: Problem) {
+        self.findings
+            .push(Finding::new(Severity::Error, Code::ControlPlaneRefuses, self.group.to_string(), why).hint(hint));
+    }
+
+    /// Replaces the steps by those that the control plane takes: one request for each db node, unless it upgrades.
+    fn delegate(
+        &mut self,
+        managed: &ManagedDatabase,
+        edit: &PinEdit<'_>,
+        mut request: Delegation,
+    ) -> Result<(), Problem> {
+        if !managed.takes_images() {
+            return Err(Problem::new(
+                format!("control plane {} ignores images in a spec: that needs 0.10", managed.version),
+                DIRECT,
+            ));
+        }
+        if !self.facts.versions().answered() {
+            self.wants.insert(FactQuery::Versions);
+        }
+        if !self.wants.is_empty() {
+            return Ok(());
+        }
+        if self.steps.iter().any(|step| step.action == StepAction::Blocked) {
+            return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
+        }
+        let shared = self.shared_pin(&managed.layout, edit);
+        let wishes = self.wishes(&managed.layout, edit, shared.as_deref())?;
+        let order: Vec<Part> =
+            self.options.order.iter().filter_map(|id| part_of(self.world.services.get(id)?)).collect();
+        let mut requests = requests(&managed.layout, (&wishes, &order), shared, &edit.after);
+        if let Some((_, last)) = requests.last().cloned() {
+            check_versions(managed, &last)?;
+            request.upgrade = self.completes(managed, &wishes)?;
+            if request.upgrade.is_some() {
+                let mut after = managed.layout.clone();
+                after.postgres_version = last.postgres_version;
+                requests = vec![(wishes.keys().filter(|part| matches!(part, Part::Node(_))).cloned().collect(), after)];
+            }
+        }
+        let planned = std::mem::take(&mut self.steps);
+        for (parts, after) in requests {
+            request.before = std::mem::replace(&mut request.after, after);
+            for part in &parts {
+                let image = request.upgrade.as_ref().unwrap_or(&wishes[part].runs);
+                for service in self.world.members(self.group).filter(|service| part_of(service).as_ref() == Some(part))
+                {
+                    let reasons = planned.iter().find(|step| step.is_on(&service.id)).map(|step| step.reasons.clone());
+                    self.push_delegated(service, image, &request, reasons.unwrap_or_default());
+                }
+            }
+        }
+        if self.steps.is_empty() {
+            let message = "the control plane's spec has these images already";
+            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
+        }
+        Ok(())
+    }
+
+    /// Returns the image that a service has after the steps so far.
+    fn planned_image(&self, service: &'a Service) -> &str {
+        let step = self.steps.iter().filter_map(Step::image).find(|step| step.service == service.id);
+        step.map_or(service.image(), |step| &step.to.image)
+    }
+
+    /// Returns the pin that the spec's database is to have.
+    fn shared_pin(&self, layout: &ImageLayout, edit: &PinEdit<'_>) -> Option<String> {
+        let Some(pin) = edit.after.pins.get(&PinScope::Group) else {
+            return layout.image.clone().filter(|_| !edit.clears(&PinScope::Group));
+        };
+        let mut images = self.world.members(self.group).map(|service| self.planned_image(service));
+        (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
+    }
+
+    fn wishes(
+        &self,
+        layout: &ImageLayout,
+        edit: &PinEdit<'_>,
+        shared: Option<&str>,
+    ) -> Result<BTreeMap<Part, Wish>, Problem> {
+        let mut wishes = BTreeMap::new();
+        for service in self.world.members(self.group) {
+            let is_planned = self.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active());
+            let is_in_spec = |part: &Part| match part {
+                Part::Node(name) => layout.nodes.contains_key(name),
+                Part::Service(id) => layout.services.contains_key(id),
+            };
+            let Some(part) = part_of(service).filter(is_in_spec) else {
+                if is_planned {
+                    return Err(Problem::new(format!("{} is not in the control plane's spec", service.name), DIRECT));
+                }
+                continue;
+            };
+            let wish = self.wish_of(service, layout, edit, shared.filter(|_| is_postgres(service)))?;
+            if wishes.insert(part, wish.clone()).is_some_and(|other: Wish| other.pin != wish.pin) {
+                let why = format!(
+                    "the instances of {} would have different images, and the spec has one",
+                    member_of(service)
+                );
+                return Err(Problem::new(why, "pin the db node instead of its services"));
+            }
+        }
+        Ok(wishes)
+    }
+
+    fn wish_of(
+        &self,
+        service: &'a Service,
+        layout: &ImageLayout,
+        edit: &PinEdit<'_>,
+        shared: Option<&str>,
+    ) -> Result<Wish, Problem> {
+        let (planned, stored) = (self.planned_image(service), layout.pin(service));
+        let manifest = image_of_manifest(self.group, &edit.after, service, self.world, self.facts);
+        let keys = pins::keys_of(self.group, service);
+        // A pin that only the spec has stays when a weaker one is cleared.
+        let has_own = layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
+        let is_cleared = keys.iter().any(|key| edit.clears(key) && !(has_own && *key == PinScope::Group));
+        let is_default = |image: &str| {
+            let is_plain = digest_of(image).is_none() && (tag(image).is_some() || !is_postgres(service));
+            is_plain || manifest.as_deref() == Some(bare(image))
+        };
+        let pin = match edit.after.effective(self.group, service) {
+            Some((_, MANIFEST)) => None,
+            Some(_) => Some(planned),
+            None if is_cleared => shared,
+            None if stored.is_some_and(|pin| pins::means(pin, service.image())) => stored,
+            None => Some(service.image()).filter(|image| stored.is_some() || !is_default(image)),
+        };
+        let follows_manifest = pin.is_none() && (is_cleared || planned != service.image() || stored.is_some());
+        let runs = match pin {
+            Some(pin) => pin.to_owned(),
+            None if follows_manifest => manifest.ok_or_else(|| {
+                let why = format!("the manifest's image for {} is not known", member_of(service));
+                Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
+            })?,
+            None => service.image().to_owned(),
+        };
+        let is_changed = !pins::means(&runs, service.image());
+        Ok(Wish { pin: pin.map(str::to_owned), runs, is_changed })
+    }
+
+    /// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
+    fn completes(
+        &mut self,
+        managed: &ManagedDatabase,
+        wishes: &BTreeMap<Part, Wish>,
+    ) -> Result<Option<String>, Problem> {
+        let layout = &managed.layout;
+        let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
+        let fits = |image: &&String| {
+            wishes.iter().all(|(part, wish)| match part {
+                Part::Node(_) => bare(&wish.runs) == *image,
+                Part::Service(id) => wish.pin == layout.services[id],
+            })
+        };
+        let hint = format!(
+            "give the complete spec, as it was posted last, with `--spec FILE` or the setting `specs`; {DIRECT}"
+        );
+        match &managed.completion {
+            _ if managed.losses.is_empty() => Ok(None),
+            Some(Ok(taken)) => {
+                let has_gap = taken.iter().any(|one| one.starts_with("no secret"));
+                let severity = if has_gap { Severity::Warning } else { Severity::Info };
+                let message = format!("takes from the file: {}", taken.join("; "));
+                let finding = Finding::new(severity, Code::SpecFromFile, self.group.to_string(), message);
+                self.findings.push(finding.hint(if has_gap {
+                    "a secret that the file lacks is lost: make sure that there is none"
+                } else {
+                    ""
+                }));
+                Ok(None)
+            }
+            Some(Err(why)) => Err(Problem::new(format!("the spec file does not serve: {why}"), hint)),
+            None => managed.upgrades.iter().find(fits).filter(|_| is_plain).cloned().map(Some).ok_or_else(|| {
+                let why = "an update replaces the whole spec, and the control plane does not give back";
+                Problem::new(format!("{why} {}", managed.losses.join(", ")), hint)
+            }),
+        }
+    }
+
+    fn push_delegated(&mut self, service: &Service, image: &str, request: &Delegation, mut reasons: Vec<String>) {
+        let target = EditableFields { image: image.to_owned(), ..service.places.clone() };
+        let (from, to) = (SpecImage::new(service.image()), SpecImage::new(image));
+        if from == to {
+            reasons =
+                vec!["has this image; the control plane restarts it if anything else differs from its spec".to_owned()];
+        }
+        let effect = TaskImpact { restarts: 1, may_keep: from == to, ..TaskImpact::default() };
+        let edits = edits(&service.places, &target);
+        let step = ImageStep {
+            edits,
+            fared: self.fared(service),
+            ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
+        };
+        self.steps.push(Step {
+            member: member_of(service),
+            hosts: self.world.all_hosts(service).join(","),
+            reasons,
+            effect,
+            via: Some(Box::new(request.clone())),
+            ..Step::new(&service.name, StepAction::Update, StepKind::Image(step))
+        });
+    }
+
+    /// Adapts the findings to steps that the control plane takes: its pins last, and each request builds on the one before.
+    pub(super) fn review_delegated(&mut self) {
+        if self.steps.iter().any(|step| step.via.is_some()) {
+            self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
+            let errors = self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error);
+            errors.for_each(|finding| finding.services.clear());
+        }
+    }
+}
+
+fn part_of(service: &Service) -> Option<Part> {
+    if is_postgres(service) {
+        Some(Part::Node(member_of(service)))
+    } else {
+        service.label(SERVICE_ID).map(|id| Part::Service(id.to_owned()))
+    }
+}
+
+/// Returns the layouts to post one after another, each with the parts that it is about. The first also has those that only keep
+/// their images, and the last sets the database's pin.
+fn requests(
+    now: &ImageLayout,
+    (wishes, order): (&BTreeMap<Part, Wish>, &[Part]),
+    shared: Option<String>,
+    doc: &PinDoc,
+) -> Vec<(Vec<Part>, ImageLayout)> {
+    let grant = |layout: &mut ImageLayout, part: &Part| {
+        let wish = &wishes[part];
+        match part {
+            Part::Node(name) => {
+                let asked = doc.postgres_version.clone().filter(|_| wish.is_changed);
+                let version = tag(&wish.runs).map(|tag| tag.postgres.to_string()).or(asked);
+                layout.set_node(name, wish.pin.as_deref(), version.as_deref().unwrap_or(now.of_node(name).1));
+            }
+            Part::Service(id) => drop(layout.services.insert(id.clone(), wish.pin.clone())),
+        }
+    };
+    let differs = |part: &&Part| {
+        let mut layout = now.clone();
+        grant(&mut layout, part);
+        wishes[*part].is_changed || !layout.means_as(now)
+    };
+    let (mut changed, kept): (Vec<&Part>, Vec<&Part>) =
+        wishes.keys().filter(differs).partition(|part| wishes[*part].is_changed);
+    changed.sort_by_key(|part| order.iter().position(|first| first == *part).unwrap_or(order.len()));
+    let mut batches: Vec<Vec<Part>> = changed.into_iter().map(|part| vec![part.clone()]).collect();
+    if batches.is_empty() && (!kept.is_empty() || shared != now.image) {
+        batches.push(if kept.is_empty() { wishes.keys().take(1).cloned().collect() } else { Vec::new() });
+    }
+    if let Some(first) = batches.first_mut() {
+        first.extend(kept.into_iter().cloned());
+    }
+    let mut layout = now.clone();
+    let mut requests = Vec::new();
+    for parts in batches {
+        parts.iter().for_each(|part| grant(&mut layout, part));
+        requests.push((parts, layout.clone()));
+    }
+    if let Some((_, last)) = requests.last_mut() {
+        last.set_database(shared);
+    }
+    requests
+}
+
+/// The control plane refuses a version that its manifest lacks, even with a pinned image.
+fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
+    let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);
+    let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
+    let known = Vec::from_iter(managed.versions.iter().cloned()).join(", ");
+    let why = format!("the control plane's manifest has no PostgreSQL {missing} with Spock {}", layout.spock_version);
+    Err(Problem::new(why, format!("choose an image of a version that it has ({known}); {DIRECT}")))
+}

@@ -1,0 +1,228 @@
+//! The members of Patroni clusters in a plan: their rules, their order, and what stands in their way.
+
+use super::planner::Planner;
+use super::{NodeAction, PlanKind, Step};
+use crate::databases::patroni::{
+    Doubt, LABEL, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Situation, Source, Survey, Way,
+    doubts,
+};
+use crate::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
+use crate::finding::{Code, Finding, Severity};
+use crate::id::ServiceId;
+use crate::name_list::join_names;
+use crate::registry::FactQuery;
+use crate::swarm::{GroupKey, Service, member_of};
+
+/// The most members that a finding names.
+const NAMED: usize = 4;
+
+/// A member that a step stops.
+struct Stopped<'a> {
+    /// The step's index in the plan.
+    at: usize,
+    service: ServiceId,
+    member: &'a Member,
+}
+
+impl<'a> Planner<'a> {
+    /// Returns the answer to a query about a database; until it is there, the plan waits for it.
+    pub(super) fn report(&mut self, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
+        let report = self.facts.database(&query);
+        if report.is_none() {
+            self.wants.insert(FactQuery::Database(query));
+        }
+        report
+    }
+
+    /// Returns what Patroni says in a group, if one of the chosen services may be a member.
+    pub(crate) fn survey(
+        &mut self,
+        group: &GroupKey,
+        is_chosen: impl Fn(&MemberService) -> bool,
+    ) -> Option<(&'a Survey, Vec<MemberService>)> {
+        let query = self.world.database_query(group, Effort::Plan, self.facts)?;
+        let Respondent::Patroni(services) = query.to.clone() else { return None };
+        services.iter().find(|service| is_chosen(service))?;
+        match self.report(query)? {
+            DatabaseReport::Silent(why) => {
+                let message = format!("the roles of its database are not known: {why}");
+                let finding = Finding::new(Severity::Error, Code::PatroniUnreachable, group.to_string(), message);
+                self.findings.push(finding.hint("plan again"));
+                None
+            }
+            report => Some((report.survey()?, services)),
+        }
+    }
+
+    /// Gives the steps that stop members their rules, and puts them in order.
+    pub(super) fn guard_members(&mut self) {
+        let stops = |step: &Step| step.action.is_active() && step.effect.restarts > 0 && step.via.is_none();
+        let is_drain = |step: &Step| step.node_action() == Some(NodeAction::Drain);
+        let steps =
+            self.steps.iter().enumerate().filter(|(_, step)| stops(step) && (step.image().is_some() || is_drain(step)));
+        let mut stopped: Vec<(usize, &'a Service)> = Vec::new();
+        for (at, step) in steps {
+            stopped.extend(step.touched().into_iter().filter_map(|id| Some((at, self.world.services.get(id)?))));
+        }
+        let mut groups: Vec<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
+        groups.sort();
+        groups.dedup();
+        for (at, service) in &stopped {
+            self.findings.extend(doubt(service).map(|finding| finding.on([self.steps[*at].name.clone()])));
+        }
+        for group in groups {
+            let is_stopped = |one: &MemberService| stopped.iter().any(|(_, service)| service.id == one.id);
+            let Some((survey, services)) = self.survey(&group, is_stopped) else { continue };
+            for cluster in &survey.clusters {
+                let find = |(at, service): &(usize, &Service)| {
+                    Some(Stopped { at: *at, service: service.id.clone(), member: cluster.member(&service.id)? })
+                };
+                let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
+                let services: Vec<_> =
+                    services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
+                self.guard_cluster((survey, cluster), &services, members);
+            }
+        }
+        self.order_members();
+    }
+
+    fn guard_cluster(
+        &mut self,
+        (survey, cluster): (&Survey, &PatroniCluster),
+        services: &[MemberService],
+        mut members: Vec<Stopped<'_>>,
+    ) {
+        let is_down = services
+            .iter()
+            .all(|one| self.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
+        let silence = survey.silence.as_ref().filter(|_| !cluster.has_answered && !is_down);
+        let is_drain = self.kind == PlanKind::Nodes;
+        members.sort_by_key(|one| PlannedRole::of(cluster, one.member));
+        for (nth, one) in members.iter().enumerate() {
+            let role = PlannedRole::of(cluster, one.member);
+            let mut rule = MemberRule {
+                service: one.service.clone(),
+                role,
+                cluster: services.iter().map(|one| MemberService { is_certain: true, ..one.clone() }).collect(),
+                switches_over: role == PlannedRole::Primary && services.len() > 1 && silence.is_none(),
+                was_reached: cluster.has_answered,
+                is_blind: silence.is_some(),
+                allows_not_whole: false,
+                allows_no_replica: false,
+            };
+            if cluster.has_answered || cluster.is_paused || services.len() == 1 {
+                let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
+                self.foresee(cluster, one, &mut rule, before);
+            }
+            rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
+            rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
+            let step = &mut self.steps[one.at];
+            step.image_mut().and_then(|image| image.pace.as_mut()).into_iter().for_each(|pace| pace.together = false);
+            step.members.push(rule);
+        }
+        let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
+        if !members.is_empty() && (!is_drain || has_primary) {
+            let names: Vec<&str> = members.iter().map(|one| one.member.title.as_str()).collect();
+            self.findings.push(self.rule_in_words(survey, silence, join_names(&names, NAMED)));
+        }
+    }
+
+    /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
+    fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: Vec<ServiceId>) {
+        let (is_drain, goes_back) = (self.kind == PlanKind::Nodes, self.kind == PlanKind::Rollback);
+        let is_tolerant = goes_back || self.options.allow.contains(Code::ClusterNotWhole.name());
+        let mended = |member: &Member| {
+            let is_mended = is_tolerant && !is_drain && before.iter().any(|service| member.is(service));
+            // Patroni chooses another synchronous replica by itself.
+            let is_synchronous = member.is_synchronous || (is_mended && cluster.is_synchronous);
+            Member { streams: if is_mended { Some(true) } else { member.streams }, is_synchronous, ..member.clone() }
+        };
+        let then = PatroniCluster { members: cluster.members.iter().map(mended).collect(), ..cluster.clone() };
+        let waiting = if is_drain { before.clone() } else { Vec::new() };
+        let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
+        let name = self.steps[one.at].name.clone();
+        let about = |severity, code, message: &str| {
+            Finding::new(severity, code, one.member.title.clone(), message).on([name.clone()])
+        };
+        let mut way = if is_tolerant { &then } else { cluster }.way(rule, &situation);
+        if is_tolerant && !goes_back && !is_drain {
+            // What was allowed is on the record as the finding that it overrides.
+            if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
+                self.findings.push(about(Severity::Error, code, &problem.why));
+            }
+            way = then.way(&MemberRule { allows_not_whole: true, ..rule.clone() }, &situation);
+        }
+        rule.switches_over = matches!(way, Way::SwitchOver { .. });
+        self.findings.extend(match way {
+            Way::Blocked(code, problem) => Some(about(Severity::Error, code, &problem.why).hint(problem.hint)),
+            Way::Clear(Some(cost)) => {
+                Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
+            }
+            _ if cluster.is_strict && cluster.members.len() == 2 => {
+                let cost = "synchronous mode is strict, and there is one replica: writes stop while either restarts";
+                Some(about(Severity::Warning, Code::WritesStop, cost).hint("choose a quiet time"))
+            }
+            _ => None,
+        });
+    }
+
+    fn rule_in_words(&self, survey: &Survey, silence: Option<&String>, subject: String) -> Finding {
+        if let Some(why) = silence {
+            let instead = if self.kind == PlanKind::Nodes {
+                "no switchover can be made"
+            } else {
+                "replication cannot be checked, so the change pauses after each member"
+            };
+            let message = format!("Patroni cannot be reached ({why}): {instead}");
+            let hint =
+                format!("set the label `{LABEL}` (`port=N,tls`), or look at `patronictl list` before each member");
+            return Finding::new(Severity::Warning, Code::PatroniUnreachable, subject, message).hint(hint);
+        }
+        let rule = match self.kind {
+            PlanKind::Nodes => {
+                "the primary is switched over to a replica that streams; if that fails, nothing is drained"
+            }
+            PlanKind::Rollback => {
+                "each must stream before the next, the primary last; if one does not, the change asks"
+            }
+            _ => {
+                "each must stream before the next, the primary last; one that does not is rolled back, and the change ends"
+            }
+        };
+        let reach = match survey.source {
+            Source::Port => "at its port, and switched over by exec or a short job",
+            Source::Exec => "by exec or a short job",
+            Source::Job | Source::Log => "by short jobs once the change runs; these roles are from the logs",
+        };
+        Finding::new(Severity::Info, Code::MemberOrder, subject, format!("{rule}. Patroni is asked {reach}"))
+    }
+
+    /// Lets the members change places with each other, whatever order the operator chose; all other steps keep theirs.
+    fn order_members(&mut self) {
+        let is_member = |step: &Step| step.image().is_some() && !step.members.is_empty();
+        let places: Vec<usize> = (0..self.steps.len()).filter(|at| is_member(&self.steps[*at])).collect();
+        let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
+        members.sort_by_key(Step::role);
+        places.into_iter().zip(members).for_each(|(at, step)| self.steps[at] = step);
+    }
+}
+
+fn doubt(service: &Service) -> Option<Finding> {
+    Some(match doubts(service)? {
+        Doubt::Label(mistake) => {
+            let finding = Finding::new(
+                Severity::Warning,
+                Code::PatroniLabel,
+                member_of(service),
+                format!("`{LABEL}`: {mistake}"),
+            );
+            finding.hint("it takes `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then it counts as empty")
+        }
+        Doubt::SeveralTasks => {
+            let message =
+                "its tasks are members of a Patroni cluster, and are replaced without a look at roles or replication";
+            let finding = Finding::new(Severity::Warning, Code::RolesUnknown, member_of(service), message);
+            finding.hint("give each member a service of its own; until then, watch `patronictl list`")
+        }
+    })
+}

@@ -1,0 +1,33 @@
+//! The clients for what databases say about themselves, and for the requests that a change makes of them.
+
+mod control_plane;
+mod patroni;
+
+pub(crate) use control_plane::{ControlPlane, NotAccepted};
+pub(crate) use patroni::{JobName, Patroni, Switchover};
+use pinnace_core::databases::{DatabaseQuery, DatabaseReport, Respondent};
+
+use crate::cluster::Cluster;
+
+impl Cluster {
+    /// Asks a database; that it does not answer is a report too.
+    pub(crate) async fn database_report(&self, query: &DatabaseQuery) -> DatabaseReport {
+        let report = match &query.to {
+            Respondent::Patroni(services) => {
+                let job =
+                    JobName { name: format!("pinnace-ask-{}", uuid::Uuid::now_v7().simple()), change: String::new() };
+                let survey = Patroni { docker: &self.docker, services, job }.survey(query.effort).await;
+                survey.map(DatabaseReport::Patroni).map_err(|fault| fault.why())
+            }
+            Respondent::ControlPlane { service, spec_file } => match ControlPlane::find(self, service.as_ref()).await {
+                Ok(api) => api
+                    .managed(&query.group.name, spec_file.as_deref())
+                    .await
+                    .map(Box::new)
+                    .map(DatabaseReport::Managed),
+                Err(why) => Err(why),
+            },
+        };
+        report.unwrap_or_else(DatabaseReport::Silent)
+    }
+}

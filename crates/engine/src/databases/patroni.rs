@@ -1,0 +1,290 @@
+//! The ways to Patroni, the cheapest first: published ports, an exec in a member on the connected engine, a job beside any member,
+//! and for roles alone the logs. Exec and job run `helper.py`: an image with Patroni has Python, and may have nothing else.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use pinnace_core::databases::Effort;
+use pinnace_core::databases::patroni::{LogLine, MemberService, Reply, Seen, Source, Survey, survey};
+use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{Node, NodeState, nodes_by_id};
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::docker::{CertificatePaths, Container, Docker, DockerError, Job, LogRange, LogTarget, PortClient, base_url};
+
+const HELPER: &str = include_str!("helper.py");
+/// The time limit of a request to a published port, and of a log.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The lines that are read of each task's log. Patroni writes one every ten seconds, between those of PostgreSQL.
+const TAIL: u32 = 200;
+/// The time after which the helper refuses a switchover.
+const EXPIRY: Duration = Duration::from_secs(45);
+/// The variables with which a member may have its login.
+const LOGIN: [&str; 2] = ["PATRONI_RESTAPI_USERNAME", "PATRONI_RESTAPI_PASSWORD"];
+
+/// The name of the jobs that may be needed, and the id of their change.
+pub(crate) struct JobName {
+    pub name: String,
+    pub change: String,
+}
+
+/// The client for the members in a group.
+pub(crate) struct Patroni<'a> {
+    pub docker: &'a Docker,
+    pub services: &'a [MemberService],
+    pub job: JobName,
+}
+
+/// The result of a request for a switchover.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Switchover {
+    /// Patroni's status; 0 if it was not asked, or did not answer.
+    pub status: u16,
+    pub text: String,
+}
+
+/// The members that have a container on a node that responds.
+struct Live<'a> {
+    members: Vec<(&'a MemberService, Container)>,
+    nodes: BTreeMap<NodeId, Node>,
+}
+
+type Replies = BTreeMap<ServiceId, Reply>;
+
+impl Live<'_> {
+    fn node_address(&self, container: &Container) -> Option<&str> {
+        self.nodes.get(&container.node).map(|node| node.address.as_str())
+    }
+
+    /// Returns the addresses of a member's REST API within its networks; in the host's network, that of its node.
+    fn urls(&self, (service, container): &(&MemberService, Container)) -> Vec<String> {
+        let own = container.addresses.iter().map(|(_, address)| address.as_str());
+        let hosts = own.chain(self.node_address(container).filter(|_| container.addresses.is_empty()));
+        hosts.map(|host| base_url(service.access.tls, host, service.access.port)).collect()
+    }
+
+    /// Sorts the members by the networks in which they reach each other.
+    fn by_network(&self) -> Vec<Vec<&(&MemberService, Container)>> {
+        let meet = |one: &Container, other: &Container| {
+            let is_shared = |(network, _): &(String, String)| other.addresses.iter().any(|(known, _)| known == network);
+            one.addresses.iter().any(is_shared) || (one.addresses.is_empty() && other.addresses.is_empty())
+        };
+        let mut groups: Vec<Vec<&(&MemberService, Container)>> = Vec::new();
+        for member in &self.members {
+            match groups.iter_mut().find(|group| meet(&group[0].1, &member.1)) {
+                Some(group) => group.push(member),
+                None => groups.push(vec![member]),
+            }
+        }
+        groups
+    }
+}
+
+impl<'a> Patroni<'a> {
+    async fn live(&self) -> Result<Live<'a>, DockerError> {
+        let ids: Vec<ServiceId> = self.services.iter().map(|service| service.id.clone()).collect();
+        let (containers, nodes) = tokio::try_join!(self.docker.containers(&ids), self.docker.nodes())?;
+        let nodes = nodes_by_id(nodes);
+        let member = |container: Container| {
+            nodes.get(&container.node).filter(|node| node.state != NodeState::Down)?;
+            Some((self.services.iter().find(|service| service.id == container.service)?, container))
+        };
+        Ok(Live { members: containers.into_iter().filter_map(member).collect(), nodes })
+    }
+
+    /// Finds out what the effort allows.
+    ///
+    /// # Errors
+    /// If the swarm does not answer.
+    pub(crate) async fn survey(&self, effort: Effort) -> Result<Survey, DockerError> {
+        let (live, at) = (self.live().await?, self.docker.clock().now());
+        let (mut replies, is_complete) = self.at_ports(&live).await;
+        let mut seen: Vec<Seen> = self.services.iter().map(|service| seen(service, &live)).collect();
+        let (mut source, mut silence) = (Source::Port, None);
+        if !is_complete && effort > Effort::Watch && !self.docker.is_read_only() {
+            if !seen.iter().any(Seen::runs_patroni) {
+                self.read_logs(&mut seen, |_| true).await;
+            }
+            if !replies.is_empty() || seen.iter().any(Seen::runs_patroni) {
+                match self.by_helper(&live, effort).await {
+                    Ok(Some(found)) => (replies, source) = found,
+                    Ok(None) => {}
+                    Err(why) => silence = Some(why).filter(|_| replies.is_empty()),
+                }
+            }
+        }
+        let has_primary = replies.values().any(Reply::is_primary);
+        source = if replies.is_empty() { Source::Log } else { source };
+        for one in &mut seen {
+            one.reply = replies.remove(&one.service.id);
+        }
+        self.read_logs(&mut seen, |one| {
+            one.log.is_empty() && (!has_primary || (one.reply.is_none() && !one.service.is_certain))
+        })
+        .await;
+        Ok(survey(&seen, source, silence, at))
+    }
+
+    /// Asks the published ports; also returns whether all that are surely members answered there.
+    async fn at_ports(&self, live: &Live<'_>) -> (Replies, bool) {
+        let url = |(service, container): &(&MemberService, Container)| {
+            let port = service.published.filter(|_| self.docker.shares_network())?;
+            Some((service.id.clone(), base_url(service.access.tls, live.node_address(container)?, port)))
+        };
+        let urls: BTreeMap<ServiceId, String> = live.members.iter().filter_map(url).collect();
+        // A member is asked at its node's address, which no certificate names. Nothing secret is sent.
+        let tls = CertificatePaths { skip_verify: true, ..CertificatePaths::default() };
+        let Ok(client) = self.docker.port_client(Some(&tls)) else { return (Replies::new(), false) };
+        let ask = async |id: &ServiceId| {
+            let reply = Reply { patroni: get(&client, &urls[id], "patroni").await, ..Reply::default() };
+            reply.scope().is_some().then(|| (id.clone(), reply))
+        };
+        let mut replies: Vec<(ServiceId, Reply)> =
+            join_all(urls.keys().map(|id| ask(id))).await.into_iter().flatten().collect();
+        replies.sort_by_key(|(_, reply)| !reply.is_primary());
+        let mut scopes = BTreeSet::new();
+        for (id, reply) in &mut replies {
+            if scopes.insert(reply.scope().map(str::to_owned)) {
+                let part = |path| get(&client, &urls[&*id], path);
+                (reply.cluster, reply.config, reply.history) =
+                    tokio::join!(part("cluster"), part("config"), part("history"));
+            }
+        }
+        let replies: Replies = replies.into_iter().collect();
+        let mut certain = live.members.iter().filter(|(service, _)| service.is_certain);
+        let is_complete = !replies.is_empty() && certain.all(|(service, _)| replies.contains_key(&service.id));
+        (replies, is_complete)
+    }
+
+    /// Asks from within each network; `None` if the effort does not allow that, and `Err` if nobody answers there.
+    async fn by_helper(&self, live: &Live<'_>, effort: Effort) -> Result<Option<(Replies, Source)>, String> {
+        let (mut replies, mut source, mut why) = (Replies::new(), Source::Exec, None);
+        for group in live.by_network() {
+            let members: Vec<Value> =
+                group.iter().map(|one| json!({ "id": one.0.id, "urls": live.urls(one) })).collect();
+            let Some((answer, by)) = self.run(live, &group, json!({ "members": members }), None, effort).await? else {
+                return Ok(None);
+            };
+            source = if by == Source::Job { by } else { source };
+            for (id, answer) in answer["replies"].as_object().into_iter().flatten() {
+                match Reply::deserialize(answer).ok().filter(|reply| reply.scope().is_some()) {
+                    Some(reply) => drop(replies.insert(id.as_str().into(), reply)),
+                    None => why = Some(clean(answer["error"].as_str().unwrap_or("something else answers at its port"))),
+                }
+            }
+        }
+        why.filter(|_| replies.is_empty()).map_or(Ok(Some((replies, source))), Err)
+    }
+
+    /// Runs the helper beside one of these members, and returns its answer; `None` if that needs a job, and the effort allows none.
+    async fn run(
+        &self,
+        live: &Live<'_>,
+        beside: &[&(&MemberService, Container)],
+        mut order: Value,
+        secret: Option<&String>,
+        effort: Effort,
+    ) -> Result<Option<(Value, Source)>, String> {
+        let mut command = |file: Option<String>| {
+            order["password_file"] = file.into();
+            ["python3", "-c", HELPER].map(str::to_owned).into_iter().chain([order.to_string()]).collect::<Vec<_>>()
+        };
+        let containers = || beside.iter().map(|(_, container)| container);
+        let here = self.docker.info().await.map_err(|fault| fault.why())?.engine.node;
+        let has_secret = |one: &&Container| secret.is_none_or(|name| one.secret_file(name).is_some());
+        if let Some(local) = containers().filter(|one| one.node == here).find(has_secret) {
+            let output = self.docker.exec(local, &command(secret.and_then(|name| local.secret_file(name)))).await;
+            if let Ok(Ok(answer)) = output.as_deref().map(answer) {
+                return Ok(Some((answer, Source::Exec)));
+            }
+        }
+        if effort < Effort::Ask {
+            return Ok(None);
+        }
+        let host = containers().find(|one| live.nodes.get(&one.node).is_some_and(Node::takes_tasks));
+        let host = host.ok_or("no member runs on the connected engine, or on a node that takes a job")?;
+        let job = Job {
+            name: self.job.name.clone(),
+            change: self.job.change.clone(),
+            command: command(secret.map(|name| format!("/run/secrets/{name}"))),
+            secret: secret.cloned(),
+            variables: if order["leader"].is_object() { &LOGIN } else { &[] },
+        };
+        let output = self.docker.run_job(host, job).await.map_err(|fault| fault.why())?;
+        Ok(Some((answer(&output)?, Source::Job)))
+    }
+
+    /// Asks for a switchover between two members, each given with Patroni's name for it. The helper checks the candidate again.
+    pub(crate) async fn switch_over(
+        &self,
+        leader: &(ServiceId, String),
+        candidate: &(ServiceId, String),
+    ) -> Switchover {
+        let asked = async {
+            let live = self.live().await.map_err(|fault| fault.why())?;
+            let is_leader = |one: &&(&MemberService, Container)| one.0.id == leader.0;
+            let group = live.by_network().into_iter().find(|group| group.iter().any(is_leader)).unwrap_or_default();
+            let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|one| one.0.id == *id).map(|one| live.urls(one)).unwrap_or_default() });
+            let access = &group.iter().copied().find(is_leader).ok_or("the primary's task has ended")?.0.access;
+            let until = self.docker.engine_seconds() + EXPIRY.as_secs().cast_signed();
+            let order =
+                json!({ "leader": named(leader), "candidate": named(candidate), "until": until, "user": access.user });
+            let (answer, _) =
+                self.run(&live, &group, order, access.secret.as_ref(), Effort::Ask).await?.ok_or("no job may run")?;
+            Switchover::deserialize(answer).map_err(|error| error.to_string())
+        };
+        let Switchover { status, text } = asked.await.unwrap_or_else(|text| Switchover { status: 0, text });
+        Switchover { status, text: clean(&text) }
+    }
+
+    async fn read_logs(&self, seen: &mut [Seen], is_wanted: impl Fn(&Seen) -> bool) {
+        let read = async |one: &mut Seen| {
+            let range = LogRange { tail: Some(TAIL), ..LogRange::default() };
+            let turn = self.docker.log_turn(range).await;
+            // The log of a node that does not answer has no end.
+            let _ = tokio::time::timeout(PATIENCE, async {
+                let mut log = self.docker.logs_in_turn(turn, LogTarget::Service(&one.service.id), range).await.ok()?;
+                while let Some(Ok(piece)) = log.next().await {
+                    let line = |at| LogLine::read(&String::from_utf8_lossy(&piece.text), at, piece.task);
+                    one.log.extend(piece.at.and_then(line));
+                }
+                Some(())
+            })
+            .await;
+        };
+        let wanted: Vec<&mut Seen> = seen.iter_mut().filter(|one| is_wanted(one)).collect();
+        join_all(wanted.into_iter().map(|one| read(one))).await;
+    }
+}
+
+fn seen(service: &MemberService, live: &Live<'_>) -> Seen {
+    let container = live.members.iter().find(|(one, _)| one.id == service.id).map(|(_, container)| container);
+    let hosts = |container: &Container| {
+        let addresses = container.addresses.iter().map(|(_, address)| address.as_str());
+        let all = addresses.chain([container.hostname.as_str()]).chain(live.node_address(container));
+        all.filter(|host| !host.is_empty()).map(str::to_owned).collect()
+    };
+    Seen {
+        service: service.clone(),
+        task: container.map(|container| container.task.clone()),
+        node: container.map(|container| container.node.clone()),
+        hosts: container.map(hosts).unwrap_or_default(),
+        reply: None,
+        log: Vec::new(),
+    }
+}
+
+/// Returns the answer to a GET, whatever its status; null without one.
+async fn get(client: &PortClient, base: &str, path: &str) -> Value {
+    client.call(&format!("{base}/{path}"), None, PATIENCE).await.map(|(_, body)| body).unwrap_or_default()
+}
+
+/// Finds the helper's answer in its output; `Err` holds the last line of any other.
+fn answer(output: &str) -> Result<Value, String> {
+    let answer = output.lines().rev().find_map(|line| serde_json::from_str(line.strip_prefix("pinnace ")?).ok());
+    let last = || output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no output");
+    answer.ok_or_else(|| format!("`python3` does not run in a member's image: {}", clean(last())))
+}

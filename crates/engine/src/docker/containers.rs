@@ -1,0 +1,217 @@
+//! Commands that run beside a service's tasks: by exec in a container of the connected engine, or as a job anywhere.
+//!
+//! A job is a service, so it has the label [`JOB`], by which lists leave it out.
+
+use std::time::Duration;
+
+use bytes::{Buf, Bytes};
+use http::Method;
+use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::sanitize::clean;
+use serde_json::{Value, json};
+
+use super::client::{encoded, filters};
+use super::http_client::EngineCallLimits;
+use super::read::strs;
+use super::{Docker, DockerError, LogRange, LogTarget};
+
+/// The label of a job; its value is the id of its change, and empty for a single question.
+pub(super) const JOB: &str = "pinnace.job";
+/// The time that a command may take, with the start of its container.
+const PATIENCE: Duration = Duration::from_secs(60);
+const LOOK: Duration = Duration::from_millis(200);
+/// How often the removal of a job is tried.
+const REMOVALS: u32 = 5;
+
+/// The container of a task that should run.
+#[derive(Clone)]
+pub(crate) struct Container {
+    pub service: ServiceId,
+    pub task: String,
+    pub node: NodeId,
+    pub hostname: String,
+    /// Its networks with their addresses, without the ingress network.
+    pub addresses: Vec<(String, String)>,
+    id: String,
+    /// The task's template, which has the values of its variables.
+    template: Value,
+}
+
+/// A command that runs once, beside a container.
+#[derive(Clone, Debug)]
+pub(crate) struct Job {
+    pub name: String,
+    /// The id of its change; empty if it has none.
+    pub change: String,
+    pub command: Vec<String>,
+    /// The secret that it gets, at `/run/secrets/` under its name.
+    pub secret: Option<String>,
+    /// The names of the container's variables that it gets.
+    pub variables: &'static [&'static str],
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+fn entries(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+impl Container {
+    fn read(task: &Value) -> Option<Self> {
+        let address = |joined: &Value| {
+            let address = joined["Addresses"][0].as_str()?.split('/').next()?.to_owned();
+            (joined["Network"]["Spec"]["Ingress"] != true).then(|| (text(&joined["Network"]["ID"]), address))
+        };
+        let status = &task["Status"];
+        matches!(status["State"].as_str()?, "starting" | "running").then(|| Self {
+            service: text(&task["ServiceID"]).into(),
+            task: text(&task["ID"]),
+            node: text(&task["NodeID"]).into(),
+            hostname: text(&task["Spec"]["ContainerSpec"]["Hostname"]),
+            addresses: entries(&task["NetworksAttachments"]).iter().filter_map(address).collect(),
+            id: text(&status["ContainerStatus"]["ContainerID"]),
+            template: task["Spec"].clone(),
+        })
+    }
+
+    /// Returns the file in which it has a secret, by the secret's name.
+    pub(crate) fn secret_file(&self, name: &str) -> Option<String> {
+        let secret =
+            entries(&self.template["ContainerSpec"]["Secrets"]).iter().find(|one| one["SecretName"] == name)?;
+        let file = secret["File"]["Name"].as_str()?;
+        Some(if file.starts_with('/') { file.to_owned() } else { format!("/run/secrets/{file}") })
+    }
+
+    /// Returns the value of a variable that is known to be no secret.
+    pub(crate) fn setting(&self, name: &str) -> Option<&str> {
+        let mut variables = entries(&self.template["ContainerSpec"]["Env"]).iter();
+        variables.find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    /// Returns the spec of a job with this container's image, user, networks and placement, on its node: there the image is
+    /// cached, which needs no credentials. It has no mounts, and its command replaces the entrypoint.
+    fn job_spec(&self, job: &Job, secrets: &[Value]) -> Value {
+        let (own, labels) = (&self.template["ContainerSpec"], json!({ JOB: job.change }));
+        let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
+        let mut constraints = entries(&self.template["Placement"]["Constraints"]).to_vec();
+        constraints.push(format!("node.id=={}", self.node).into());
+        let networks = entries(&self.template["Networks"]).iter().map(|network| json!({ "Target": network["Target"] }));
+        json!({
+            "Name": job.name, "Labels": labels, "Mode": { "ReplicatedJob": {} }, "EndpointSpec": { "Mode": "dnsrr" },
+            "TaskTemplate": {
+                "ContainerSpec": {
+                    "Image": own["Image"], "User": text(&own["User"]), "Command": job.command, "Labels": labels, "Secrets": secrets,
+                    "Env": variables.collect::<Vec<_>>(), "Healthcheck": { "Test": ["NONE"] }, "StopSignal": "SIGKILL",
+                },
+                "Networks": networks.collect::<Vec<_>>(),
+                "Placement": { "Constraints": constraints },
+                "RestartPolicy": { "Condition": "none" },
+                "LogDriver": { "Name": "json-file" },
+            },
+        })
+    }
+}
+
+impl Docker {
+    /// Lists the containers of these services that start or run.
+    pub(crate) async fn containers(&self, services: &[ServiceId]) -> Result<Vec<Container>, DockerError> {
+        let read = |ids: Vec<ServiceId>| async move {
+            let query = filters(&[("desired-state", &["running"]), ("service", &strs(&ids))]);
+            let tasks: Value = self.get("reading the tasks", &format!("/tasks?{query}")).await?;
+            Ok::<Vec<_>, DockerError>(entries(&tasks).iter().filter_map(Container::read).collect())
+        };
+        match read(services.to_vec()).await {
+            // The engine fails for all if one is missing.
+            Err(fault) if fault.is_not_found() => {
+                let left: Vec<ServiceId> = self.services(Some(services)).await?.into_iter().map(|one| one.id).collect();
+                if left.is_empty() { Ok(Vec::new()) } else { read(left).await }
+            }
+            all => all,
+        }
+    }
+
+    /// Runs a command in a container of the connected engine, and returns its output.
+    pub(crate) async fn exec(&self, container: &Container, command: &[String]) -> Result<String, DockerError> {
+        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(PATIENCE.as_secs()));
+        let order = json!({ "Cmd": command, "AttachStdout": true, "AttachStderr": true });
+        let made =
+            self.post_to_engine(what, &format!("/containers/{}/exec", encoded(&container.id)), &order, limits).await?;
+        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
+        let path = format!("/exec/{}/start", encoded(&text(&made["Id"])));
+        let mut frames = self.post_to_engine(what, &path, &json!({ "Detach": false, "Tty": false }), limits).await?;
+        let mut output = Vec::new();
+        while frames.len() >= 8 {
+            frames.advance(4);
+            let length = usize::try_from(frames.get_u32()).unwrap_or(usize::MAX);
+            output.extend(frames.split_to(length.min(frames.len())));
+        }
+        Ok(String::from_utf8_lossy(&output).into_owned())
+    }
+
+    /// Runs a job to its end, and returns its output. It is removed whatever happens, also if the caller stops waiting.
+    pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
+        let (docker, beside) = (self.clone(), beside.clone());
+        let running = tokio::spawn(async move {
+            let late = || DockerError::Timeout { what: "running a job".to_owned(), after: PATIENCE };
+            let output = tokio::time::timeout(PATIENCE, docker.follow_job(&beside, &job)).await;
+            let removed = docker.remove_job(&job.name).await;
+            output.unwrap_or_else(|_| Err(late())).and_then(|output| removed.map(|()| output))
+        });
+        running.await.map_err(|error| DockerError::bad("running a job", error))?
+    }
+
+    async fn follow_job(&self, beside: &Container, job: &Job) -> Result<String, DockerError> {
+        let what = "running a job";
+        let mut secrets = Vec::new();
+        if let Some(name) = &job.secret {
+            let secret: Value = self.get("looking for a secret", &format!("/secrets/{}", encoded(name))).await?;
+            let file = json!({ "Name": name, "UID": "0", "GID": "0", "Mode": 0o444 });
+            secrets.push(json!({ "SecretID": secret["ID"], "SecretName": name, "File": file }));
+        }
+        let spec = Bytes::from(beside.job_spec(job, &secrets).to_string());
+        let made = self.write(what, Method::POST, "/services/create", spec, &[]).await?;
+        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
+        let path = format!("/tasks?{}", filters(&[("service", &[&text(&made["ID"])])]));
+        let task = loop {
+            let tasks: Value = self.get(what, &path).await?;
+            let has_ended =
+                |task: &&Value| matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected"));
+            match entries(&tasks).iter().find(has_ended) {
+                Some(task) => break task.clone(),
+                None => tokio::time::sleep(LOOK).await,
+            }
+        };
+        if task["Status"]["State"] != "complete" {
+            return Ok(clean(&text(&task["Status"]["Err"])));
+        }
+        let mut log = self.logs(LogTarget::Task(&text(&task["ID"])), LogRange::default()).await?;
+        let mut output = Vec::new();
+        while let Some(piece) = log.next().await.transpose()? {
+            output.extend(piece.text);
+            output.extend((!piece.is_partial).then_some(b'\n'));
+        }
+        Ok(String::from_utf8_lossy(&output).into_owned())
+    }
+
+    /// Lists the jobs of pinnace: their names, each with the id of its change.
+    pub async fn jobs(&self) -> Result<Vec<(String, String)>, DockerError> {
+        let all: Value = self.get("reading the jobs", &format!("/services?{}", filters(&[("label", &[JOB])]))).await?;
+        let job = |one: &Value| Some((text(&one["Spec"]["Name"]), one["Spec"]["Labels"][JOB].as_str()?.to_owned()));
+        Ok(entries(&all).iter().filter_map(job).filter(|(name, _)| name.starts_with("pinnace-")).collect())
+    }
+
+    /// Removes a job; succeeds if it does not exist.
+    pub async fn remove_job(&self, name: &str) -> Result<(), DockerError> {
+        let (path, mut left) = (format!("/services/{}", encoded(name)), REMOVALS);
+        loop {
+            match self.write("removing a job", Method::DELETE, &path, Bytes::new(), &[]).await {
+                Err(fault) if fault.is_not_found() => return Ok(()),
+                Err(fault) if left > 1 && !fault.is_final() => left -= 1,
+                done => return done.map(drop),
+            }
+            tokio::time::sleep(LOOK).await;
+        }
+    }
+}

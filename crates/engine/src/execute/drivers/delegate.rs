@@ -1,0 +1,267 @@
+//! The driver of steps that pgEdge's control plane carries out: compare its spec, post, follow its task, and verify in the swarm.
+//!
+//! A request has no precondition and cannot be fenced. Doubt is settled by reading the spec back; the same request again is harmless.
+//! The way back is direct, because it must work when the API does not.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use pinnace_core::change::{ChangeEventKind, OperatorCommand, StepPhase};
+use pinnace_core::databases::control_plane::{Delegation, is_open};
+use pinnace_core::journal::{Direction, StepState};
+use pinnace_core::plan::{SpecImage, Step, StepKind};
+use pinnace_core::problem::Problem;
+use pinnace_core::sanitize::{clean, quoted};
+
+use super::spec_edit::watch::{Posted, converge};
+use super::{Driver, Turn, service, spec_edit};
+use crate::databases::{ControlPlane, NotAccepted};
+use crate::docker::{Docker, DockerError};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+
+/// The interval between two reads of a task's log.
+const LOOK: Duration = Duration::from_secs(1);
+/// How often a request is sent whose answer got lost.
+const POSTS: u32 = 3;
+
+/// How a request ended.
+enum Outcome {
+    Completed,
+    /// The steps get this state, for this reason.
+    Ended(StepState, Problem),
+    /// An order arrived; the task goes on.
+    Interrupted,
+}
+
+impl Driver for Delegation {
+    fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        let sharing = run.record.plan.active().filter(|(_, step)| step.via == turn.step.via);
+        let steps: Vec<(usize, Step)> = sharing.map(|(at, step)| (at, step.clone())).collect();
+        match turn.direction {
+            Direction::Forward => forward(self, run, steps).boxed(),
+            Direction::Back => back(self, run, steps).boxed(),
+        }
+    }
+
+    fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
+        async move {
+            let Some(image) = step.image() else { return Ok(None) };
+            Ok(service::other_image(&docker.get_for_update(&image.service).await?, &step.name, &image.from.image))
+        }
+        .boxed()
+    }
+}
+
+async fn forward(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, Step)>) -> Result<(), LeaseLost> {
+    steps.retain(|(at, _)| {
+        matches!(run.state_of(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack)
+    });
+    let Some((first, step)) = steps.first().cloned() else { return Ok(()) };
+    run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Check, direction: Direction::Forward });
+    if run.stops_for_others(first, &step).await? {
+        return Ok(());
+    }
+    let mut known = (run.state_of(first) == StepState::Untouched).then(BTreeSet::new);
+    if let Some(known) = &mut known {
+        for image in steps.iter().filter_map(|(_, step)| step.image()) {
+            known.extend(
+                service::tasks(&run.cluster.docker, &image.service).await.into_iter().flatten().map(|task| task.id),
+            );
+        }
+    }
+    let places: Vec<usize> = steps.iter().map(|(at, _)| *at).collect();
+    match carry_out(request, run, &places).await? {
+        Outcome::Interrupted => Ok(()),
+        Outcome::Completed => verify(request, run, steps, known).await,
+        Outcome::Ended(state, problem) => {
+            run.fail(first, problem);
+            run.mark_all(&places, state).await
+        }
+    }
+}
+
+/// Gets the request into the spec, unless it is there, and follows its task.
+async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<Outcome, LeaseLost> {
+    let (first, database, clock) = (places[0], &request.database, run.cluster.docker.clock());
+    let refused =
+        |why: String| Outcome::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
+    let (began, mut posts) = (clock.boottime(), 0);
+    loop {
+        let read = async {
+            let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
+            let (spec, task) = (api.spec(database).await?, api.newest_task(database).await?);
+            Ok::<_, String>((api, spec, task))
+        };
+        let (api, spec, task) = match read.await {
+            Ok(read) => read,
+            Err(why) if run.state_of(first) == StepState::Untouched => return Ok(refused(why)),
+            Err(why) if clock.boottime().saturating_sub(began) > run.options.stuck => {
+                return Err(LeaseLost::Stuck(why));
+            }
+            Err(why) => {
+                run.trouble(&why);
+                if is_interrupted(run).await? {
+                    return Ok(Outcome::Interrupted);
+                }
+                continue;
+            }
+        };
+        run.trouble("");
+        let (layout, is_same) = (spec.layout(), spec.rest() == request.rest);
+        let is_announced = run.state_of(first) == StepState::Updating;
+        let has_landed = layout.means_as(&request.after) && !(layout.means_as(&request.before) && posts == 0);
+        if let Some((task, _)) = task.filter(|_| is_announced && has_landed) {
+            return follow(&api, run, (database, &task), first).await;
+        }
+        if !is_same || !(layout.means_as(&request.before) || layout.means_as(&request.after)) {
+            let problem = Problem::new(
+                "the database's spec is another than when the plan was made",
+                "find out who changed it, then plan again",
+            );
+            return Ok(Outcome::Ended(StepState::Superseded, problem));
+        }
+        if posts == POSTS {
+            return Err(LeaseLost::Stuck("the control plane neither accepts nor refuses the update".to_owned()));
+        }
+        if !is_announced {
+            run.mark_all(places, StepState::Updating).await?;
+            // The spec is compared again, so that nothing but that read comes before the request.
+            continue;
+        }
+        run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Update, direction: Direction::Forward });
+        run.keeper.fresh().await?;
+        posts += 1;
+        match api.post(request, spec).await {
+            Ok(task) => return follow(&api, run, (database, &task), first).await,
+            Err(NotAccepted::Refused(why)) if posts == 1 => return Ok(refused(why)),
+            Err(NotAccepted::Refused(why) | NotAccepted::Unknown(why)) => run.trouble(&why),
+        }
+        tokio::time::sleep(LOOK).await;
+    }
+}
+
+/// Waits a moment; returns whether an order ends the wait for the control plane.
+async fn is_interrupted(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
+    tokio::time::sleep(LOOK).await;
+    run.report_slow_slot().await?;
+    run.take_orders();
+    Ok(run.progress.going_back
+        || matches!(run.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs)))
+}
+
+async fn follow(
+    api: &ControlPlane,
+    run: &mut ChangeRun,
+    (database, task): (&str, &str),
+    unit: usize,
+) -> Result<Outcome, LeaseLost> {
+    let clock = run.cluster.docker.clock();
+    let (mut after, mut heard) = (None::<String>, clock.boottime());
+    loop {
+        match api.log(database, task, after.as_deref()).await {
+            Ok(log) => {
+                heard = clock.boottime();
+                run.trouble("");
+                for entry in log["entries"].as_array().into_iter().flatten() {
+                    run.emit(ChangeEventKind::Logged {
+                        unit,
+                        text: clean(entry["message"].as_str().unwrap_or_default()),
+                    });
+                }
+                after = log["last_entry_id"].as_str().map(str::to_owned).or(after);
+                match log["task_status"].as_str() {
+                    Some("completed") => return Ok(Outcome::Completed),
+                    Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
+                        let why = api.error(database, task).await.map(|error| format!(": {error}")).unwrap_or_default();
+                        let why = format!("the control plane's task is {}{why}", clean(status));
+                        return Ok(Outcome::Ended(StepState::Failed, Problem::new(why, spec_stays(database))));
+                    }
+                    _ => {}
+                }
+            }
+            Err(why) if clock.boottime().saturating_sub(heard) > run.options.stuck => {
+                return Err(LeaseLost::Stuck(why));
+            }
+            Err(why) => run.trouble(&why),
+        }
+        if is_interrupted(run).await? {
+            return Ok(Outcome::Interrupted);
+        }
+    }
+}
+
+fn spec_stays(database: &str) -> String {
+    let group = quoted(&format!("database/{database}"));
+    format!(
+        "the control plane's spec keeps the new image: `V` (`pinnace apply {group} --via control-plane`) makes what runs last"
+    )
+}
+
+/// Watches the services as after any update. Where the spec has no pin, the control plane's manifest may name another build.
+async fn verify(
+    request: &Delegation,
+    run: &mut ChangeRun,
+    steps: Vec<(usize, Step)>,
+    known: Option<BTreeSet<String>>,
+) -> Result<(), LeaseLost> {
+    let mut watched = Vec::new();
+    for (at, mut step) in steps {
+        let StepKind::Image(image) = &mut step.kind else { continue };
+        let now = spec_edit::read(&*image, run, &mut 0).await?.map(|now| now.service);
+        if let Some(now) = now.filter(|now| now.image() != image.to.image) {
+            let is_pinned = request.after.pin(&now).is_some_and(|pin| !now.image().starts_with(pin));
+            if is_pinned || (now.image() == image.from.image && request.after.pin(&now).is_none()) {
+                let why = format!("the control plane's task completed, and the service has {}", clean(now.image()));
+                run.fail(at, Problem::new(why, "read its spec (`pinnace pins`), and the log of that task"));
+                run.mark(at, StepState::Failed, None).await?;
+                continue;
+            }
+            run.emit(ChangeEventKind::Noted {
+                unit: at,
+                text: format!("the control plane chose {}", clean(now.image())),
+            });
+            (image.to, image.edits) = (SpecImage::new(now.image()), Vec::new());
+        }
+        watched.push((at, step));
+    }
+    let posted = watched.iter().filter_map(|(at, step)| {
+        Some(Posted {
+            kind: step.image()?,
+            turn: Turn { at: *at, step, direction: Direction::Forward },
+            known: known.clone(),
+        })
+    });
+    converge(run, posted.collect()).await
+}
+
+/// Gives the services of a request their images again. Its task is cancelled first, or it would undo that.
+async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, Step)>) -> Result<(), LeaseLost> {
+    steps.retain(|(at, _)| run.progress.carries(*at) && !run.progress.not_back.contains(at));
+    let Some((first, _)) = steps.first() else { return Ok(()) };
+    run.keeper.fresh().await?;
+    let cancelled = async {
+        let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
+        let is_ours = api.spec(&request.database).await?.layout().means_as(&request.after);
+        if let Some((task, true)) = api.newest_task(&request.database).await?.filter(|_| is_ours) {
+            api.cancel(&request.database, &task).await?;
+        }
+        Ok::<(), String>(())
+    };
+    let notes = cancelled.await.err().map(|why| format!("its task may go on: {why}")).into_iter();
+    for text in notes.chain([spec_stays(&request.database)]) {
+        run.emit(ChangeEventKind::Noted { unit: *first, text });
+    }
+    for (at, step) in &steps {
+        match step.image().filter(|image| !image.edits.is_empty()) {
+            Some(image) => image.act(run, Turn { at: *at, step, direction: Direction::Back }).await?,
+            None => run.mark(*at, StepState::RolledBack, None).await?,
+        }
+        if run.progress.order.is_some() || run.doubt.is_some() {
+            break;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,196 @@
+//! The HTTP API of pgEdge's control plane, with its traps: an update replaces the whole spec, reading one drops secrets and
+//! rounds `memory`, a version before 0.10 ignores images, and cancelling is a GET.
+
+use serde_json::{Value, json};
+
+use crate::http::HttpRequest;
+use crate::world::World;
+use crate::world::control_plane::{Task, label, list, of_node, version_of};
+use crate::world::model::Service;
+use crate::world::time::rfc3339;
+
+type Answer = Result<Value, (u16, &'static str, String)>;
+
+fn invalid(message: impl Into<String>) -> Answer {
+    Err((400, "invalid_input", message.into()))
+}
+
+fn not_found<T>() -> Result<T, (u16, &'static str, String)> {
+    Err((404, "not_found", "not found".to_owned()))
+}
+
+/// Answers a request with a status and a body; `None` if the world has no control plane.
+pub fn answer(world: &mut World, asked: &HttpRequest) -> Option<(u16, Value)> {
+    let plane = world.control_plane.clone()?;
+    let parts: Vec<&str> = asked.parts.iter().map(String::as_str).collect();
+    let answer = match parts[..] {
+        ["v1", "version"] => {
+            Ok(json!({ "version": plane.version, "revision": "sim", "revision_time": rfc3339(0), "arch": "amd64" }))
+        }
+        ["v1", "hosts"] => {
+            let versions: Vec<Value> =
+                plane.manifest.keys().map(|one| json!({ "postgres_version": one, "spock_version": "5" })).collect();
+            Ok(
+                json!({ "hosts": [{ "id": "host", "orchestrator": "swarm", "data_dir": "/data", "peer_addresses": ["host"], "client_addresses": ["host"],
+                "status": { "state": "healthy", "updated_at": rfc3339(world.now()), "components": {} }, "supported_pgedge_versions": versions }] }),
+            )
+        }
+        ["v1", "databases", id, ref rest @ ..] if plane.databases.contains_key(id) => {
+            world.note_running_versions(id);
+            of_database(world, asked, id, rest)
+        }
+        _ => not_found(),
+    };
+    Some(answer.map_or_else(
+        |(status, name, message)| (status, json!({ "name": name, "message": message })),
+        |body| (200, body),
+    ))
+}
+
+fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) -> Answer {
+    let body: Value = serde_json::from_slice(&asked.body).unwrap_or_default();
+    let Some(stored) = world.database(id).cloned() else { return not_found() };
+    let find = |task: &str| stored.tasks.iter().find(|one| one.id == task).map_or_else(not_found, Ok);
+    let (kind, spec) = match (asked.method.as_str(), path) {
+        ("GET", []) => return Ok(database(world, id, asked.value("include") == "available_upgrades")),
+        ("GET", ["tasks"]) => {
+            return Ok(json!({ "tasks": stored.tasks.iter().rev().map(|one| task(id, one)).collect::<Vec<_>>() }));
+        }
+        ("GET", ["tasks", one]) => return Ok(task(id, find(one)?)),
+        ("GET", ["tasks", one, "log"]) => return Ok(log(id, find(one)?, asked)),
+        ("GET", ["tasks", one, "cancel"]) if find(one)?.status == "running" => {
+            if let Some(database) = world.database(id) {
+                database.state = "failed";
+                database.tasks.iter_mut().filter(|task| task.id == *one).for_each(|task| task.status = "canceled");
+            }
+            return Ok(task(id, &Task::clone(find(one)?)));
+        }
+        ("POST", []) => ("update", updated(world, &stored.spec, body["spec"].clone())?),
+        ("POST", ["upgrade"]) => {
+            let mut spec = stored.spec.clone();
+            let upgrade = upgrades(world, &spec).into_iter().find(|one| one["image"] == body["image"]);
+            let Some(upgrade) = upgrade else { return invalid("image is not an available upgrade") };
+            spec["postgres_version"] = upgrade["postgres_version"].clone();
+            ("upgrade", spec)
+        }
+        _ => return not_found(),
+    };
+    if stored.state == "modifying" {
+        return Err((409, "database_not_modifiable", "the target database is not in a modifiable state".to_owned()));
+    }
+    world.begin_database_task(id, kind, spec);
+    let begun = world.database(id).and_then(|database| database.tasks.last().map(|one| task(id, one)));
+    Ok(json!({ "task": begun, "database": database(world, id, false) }))
+}
+
+/// Validates a posted spec, and gives it what the control plane keeps of the stored one.
+fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
+    let plane = world.control_plane.clone().unwrap_or_default();
+    if spec["database_name"] != stored["database_name"] || list(&spec["nodes"]).is_empty() {
+        return invalid("database_name and nodes are required, and the name cannot change");
+    }
+    if plane.version.starts_with("v0.9") {
+        strip(&mut spec, &|key| key == "image");
+    }
+    let keep = |new: &mut Value, old: &Value, key: &str| {
+        if new[key].is_null() && !old[key].is_null() {
+            new[key] = old[key].clone();
+        }
+    };
+    keep(&mut spec, stored, "postgres_version");
+    keep(&mut spec, stored, "spock_version");
+    for (of, name, key) in [("nodes", "name", "postgres_version"), ("database_users", "username", "password")] {
+        for new in spec.get_mut(of).and_then(Value::as_array_mut).into_iter().flatten() {
+            let old = list(&stored[of]).iter().find(|old| old[name] == new[name]);
+            keep(new, old.unwrap_or(&Value::Null), key);
+        }
+    }
+    for node in list(&spec["nodes"]) {
+        let (pin, version) = of_node(&spec, node);
+        if !plane.manifest.contains_key(version) {
+            return invalid(format!("host does not support version combination postgres={version}, spock=5"));
+        }
+        if pin.and_then(version_of).is_some_and(|tagged| tagged != version) {
+            return invalid(format!("image tag does not match postgres version {version}"));
+        }
+    }
+    for service in list(&spec["services"]) {
+        let old = list(&stored["services"]).iter().find(|old| old["service_id"] == service["service_id"]);
+        let lacks_key =
+            old.is_some_and(|old| old["config"]["api_key"].is_string()) && service["config"]["api_key"].is_null();
+        if lacks_key || !service["config"]["init_token"].is_null() {
+            return invalid("services.config: api_key is required, and init_token can only be set initially");
+        }
+    }
+    Ok(spec)
+}
+
+/// Removes keys at any depth.
+fn strip(value: &mut Value, is_meant: &dyn Fn(&str) -> bool) {
+    match value {
+        Value::Object(object) => {
+            object.retain(|key, _| !is_meant(key));
+            object.values_mut().for_each(|inner| strip(inner, is_meant));
+        }
+        Value::Array(list) => list.iter_mut().for_each(|inner| strip(inner, is_meant)),
+        _ => {}
+    }
+}
+
+fn upgrades(world: &World, spec: &Value) -> Vec<Value> {
+    let numbers = |version: &str| version.split('.').map(|number| number.parse().unwrap_or(0)).collect::<Vec<u32>>();
+    let now = numbers(spec["postgres_version"].as_str().unwrap_or_default());
+    let manifest = world.control_plane.iter().flat_map(|plane| &plane.manifest);
+    let newer = manifest.filter(|(version, _)| numbers(version) > now && numbers(version).first() == now.first());
+    newer.map(|(version, image)| json!({ "image": image, "postgres_version": version, "spock_version": "5" })).collect()
+}
+
+fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
+    let stored = world.database(id).cloned().unwrap_or_default();
+    let (mut spec, now, services) = (stored.spec, rfc3339(world.now()), world.database_services(id));
+    strip(&mut spec, &|key| ["password", "secret", "token", "api_key"].iter().any(|word| key.contains(word)));
+    if let Some(gibibytes) = spec["memory"].as_str().and_then(|size| size.strip_suffix("GiB")?.parse::<f64>().ok()) {
+        spec["memory"] = format!("{:.1} GB", gibibytes * 1.073_741_824).into();
+    }
+    let instance = |service: &&Service| {
+        let node = label(service, "node.name")?;
+        let last = services.iter().rfind(|other| label(other, "node.name") == Some(node))?;
+        let role = if last.id == service.id { "primary" } else { "replica" };
+        let state = if world.is_up(service) { "available" } else { "unknown" };
+        let mut instance = json!({ "id": label(service, "instance.id")?, "host_id": "host", "node_name": node, "state": state, "created_at": now, "updated_at": now });
+        if world.is_up(service) {
+            instance["postgres"] = json!({ "role": role, "patroni_state": "running", "version": version_of(&service.spec.image).unwrap_or_default() });
+        }
+        Some(instance)
+    };
+    let instances: Vec<Value> = services.iter().filter_map(instance).collect();
+    let mut database =
+        json!({ "id": id, "state": stored.state, "created_at": now, "updated_at": now, "instances": instances });
+    if with_upgrades {
+        database["available_upgrades"] = upgrades(world, &spec).into();
+    }
+    database["spec"] = spec;
+    database
+}
+
+fn task(id: &str, task: &Task) -> Value {
+    let mut told = json!({ "task_id": task.id, "scope": "database", "entity_id": id, "type": task.kind, "status": task.status, "created_at": rfc3339(task.created) });
+    if let Some(error) = &task.error {
+        told["error"] = error.as_str().into();
+    }
+    told
+}
+
+fn log(id: &str, task: &Task, asked: &HttpRequest) -> Value {
+    let entry_id = |count: usize| format!("0199aa00-0000-7000-9000-{count:012}");
+    let after = (1..=task.log.len()).find(|count| entry_id(*count) == asked.value("after_entry_id")).unwrap_or(0);
+    // A limit keeps the newest entries.
+    let first = after.max(task.log.len().saturating_sub(asked.value("limit").parse().unwrap_or(usize::MAX)));
+    let entries: Vec<Value> =
+        task.log[first..].iter().map(|(at, text)| json!({ "timestamp": rfc3339(*at), "message": text })).collect();
+    let mut log = json!({ "task_id": task.id, "scope": "database", "entity_id": id, "task_status": task.status, "entries": entries });
+    if first < task.log.len() {
+        log["last_entry_id"] = entry_id(task.log.len()).into();
+    }
+    log
+}

@@ -1,0 +1,41 @@
+//! What a client reaches beside the swarm's objects: commands in containers, and servers at the ports of nodes.
+
+use std::io;
+
+use http::Response;
+use serde_json::{Value, json};
+
+use super::logs::frame;
+use super::{EngineCall, error, told};
+use crate::http::{Body, HttpRequest, ResponseResult, full_body, respond};
+use crate::world::{ApiError, World};
+use crate::{Sim, control_plane_api};
+
+/// Answers a request for a port of a node; `None` if it is for the engine. The control plane has port 3000.
+pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> {
+    let authority = asked.header("host")?;
+    let (host, port) = authority.rsplit_once(':')?;
+    let answer = sim.with(|world| match port {
+        "3000" => Some(control_plane_api::answer(world, asked)),
+        _ => host.starts_with("10.77.").then(|| world.ask_patroni(authority, &asked.path).map(|body| (200, body))),
+    })?;
+    Some(json_or_refusal(answer))
+}
+
+pub(crate) fn json_or_refusal(answer: Option<(u16, Value)>) -> ResponseResult {
+    let (status, body) = answer.ok_or(io::ErrorKind::ConnectionRefused)?;
+    Ok(respond(status, "application/json", full_body(body.to_string())))
+}
+
+/// Creates an exec. Only pinnace's helper can run, and only in a container of this engine.
+pub(super) fn create_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
+    let made = call.json().and_then(|order| world.create_exec(call.node.as_deref(), call.subject(), &order["Cmd"]));
+    told(made.map(|id| (201, json!({ "Id": id }).to_string())))
+}
+
+pub(super) fn start_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
+    match world.start_exec(call.subject()) {
+        Some(output) => respond(200, "application/vnd.docker.multiplexed-stream", full_body(frame(1, &output))),
+        None => error(&ApiError::new(404, "No such exec instance")),
+    }
+}

@@ -1,0 +1,65 @@
+//! What databases say about themselves, for the verbs that show them.
+
+use pinnace_core::databases::patroni::Source;
+use pinnace_core::databases::{DatabaseReport, Effort};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
+use pinnace_core::world::World;
+
+use crate::cli::Failure;
+use crate::cli::connect::session::Session;
+
+/// Asks the databases of the chosen groups, and warns of those that do not answer.
+pub(super) async fn read(
+    session: &Session,
+    world: &mut World,
+    is_chosen: impl Fn(&GroupKey) -> bool,
+    effort: Effort,
+) -> Result<(), Failure> {
+    let mut facts = session.facts();
+    let queries: Vec<_> =
+        world.database_queries(effort, &facts).into_iter().filter(|query| is_chosen(&query.group)).collect();
+    session.cluster.learn(&queries.iter().cloned().map(FactQuery::Database).collect(), world, &mut facts).await?;
+    for query in &queries {
+        let why = match world.database_report(&query.group) {
+            Some(DatabaseReport::Silent(why)) => why.clone(),
+            Some(DatabaseReport::Patroni(survey)) if survey.source == Source::Log && !survey.clusters.is_empty() => {
+                let instead = match effort {
+                    _ if session.cluster.docker.is_read_only() => "read-only mode makes neither an exec nor a job",
+                    Effort::Ask => "no member runs",
+                    _ => "`--ask` asks Patroni, by exec or a short job",
+                };
+                let why = survey
+                    .silence
+                    .as_ref()
+                    .map_or(instead.to_owned(), |why| format!("Patroni cannot be reached: {why}"));
+                format!("replication is not known: {why}")
+            }
+            _ => continue,
+        };
+        session.out.note(&clean(&format!("{}: {why}", query.group)));
+    }
+    Ok(())
+}
+
+pub(super) fn member(world: &World, service: &Service) -> Option<StatusMember> {
+    let known = world.membership(service)?;
+    let (role, streams, lag, at, text) = (known.role, known.streams, known.lag, known.at, known.text);
+    Some(StatusMember { role, streams, lag, source: known.source.to_owned(), at, text })
+}
+
+pub(super) fn managed(world: &World) -> Vec<StatusDatabase> {
+    let database = |(group, _): (&GroupKey, _)| {
+        let managed = world.managed(group)?;
+        Some(StatusDatabase {
+            group: group.to_string(),
+            state: managed.state.clone(),
+            control_plane: managed.version.clone(),
+            postgres_version: managed.layout.postgres_version.clone(),
+            tasks: managed.tasks.clone(),
+        })
+    };
+    world.groups().filter_map(database).collect()
+}

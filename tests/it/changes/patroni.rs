@@ -1,0 +1,138 @@
+//! Real PostgreSQL under Patroni, with a writer that counts acknowledged rows. `PINNACE_STOPS=all` adds Patroni 4, members that
+//! only a job reaches, each first primary, and kills.
+
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::lab::{Lab, Program, Running, name};
+use crate::support::proxy::{Act, Call, Proxy, When};
+
+/// A stack of `tests/lab/patroni.py`.
+struct Stack {
+    name: String,
+    /// The references of the builds.
+    images: Value,
+}
+
+impl Stack {
+    fn up(options: &[&str]) -> Self {
+        let mut stack = Self { name: name("pg"), images: Value::Null };
+        stack.images = stack.tool("up", &[options, &["--env", "LOOP_WAIT=3"]].concat());
+        stack
+    }
+
+    fn command(&self, verb: &str) -> Command {
+        let mut command = Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/patroni.py"));
+        command.args([verb, &self.name]);
+        command
+    }
+
+    fn tool(&self, verb: &str, options: &[&str]) -> Value {
+        let done = self.command(verb).args(options).output().unwrap();
+        assert!(done.status.success(), "{verb}: {}", String::from_utf8_lossy(&done.stderr));
+        serde_json::from_slice(&done.stdout).unwrap()
+    }
+
+    fn apply(&self, program: &Program, build: &str) -> Running {
+        let pins = [1, 2, 3].map(|member| format!("--pin=pg-{member}={}", self.images[build].as_str().unwrap()));
+        let stuck = if build.starts_with("no-") { "25" } else { "120" };
+        program.start(&["apply", &self.name, &pins[0], &pins[1], &pins[2], "--ack", "--stuck", stuck])
+    }
+
+    /// Stops the writer, and checks that no row is lost and that the cluster is whole.
+    #[track_caller]
+    fn is_unharmed(&self, leader_changes: u64, context: &dyn std::fmt::Debug) {
+        self.tool("whole", &[]);
+        let counted = self.tool("count", &[]);
+        assert!(counted["acknowledged"].as_u64() > Some(20), "{counted}");
+        assert_eq!([&counted["lost"], &counted["leader_changes"]], [0, leader_changes], "{counted}: {context:#?}");
+    }
+
+    fn takes(&self, lab: &Lab, build: &str) {
+        self.tool("write", &[]);
+        let program = lab.program(1);
+        let said = self.apply(&program, build).end().exit(0);
+        self.is_unharmed(1, &said);
+    }
+
+    fn refuses(&self, lab: &Lab, build: &str) {
+        self.tool("write", &[]);
+        let (proxy, primary) = (Proxy::watching(&lab.socket(1)), self.tool("state", &[])["primary"].clone());
+        let program = Program::new(&proxy.socket());
+        let said = self.apply(&program, build).end();
+        let writes = proxy.writes();
+        let touched: Vec<&str> = writes.iter().filter_map(Call::service).collect();
+        assert!(said.code == Some(1) && touched.len() == 2 && touched[0] == touched[1], "{touched:?}: {said:?}");
+        assert_eq!(self.tool("state", &[])["primary"], primary);
+        self.is_unharmed(0, &said);
+    }
+}
+
+impl Drop for Stack {
+    fn drop(&mut self) {
+        let _ = self.command("down").output();
+    }
+}
+
+fn lab_for_all() -> Option<Lab> {
+    Lab::get().filter(|_| std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all"))
+}
+
+#[test]
+fn a_good_build_and_one_that_cannot_stream() {
+    let Some(lab) = Lab::get() else { return };
+    let stack = Stack::up(&[]);
+    stack.takes(&lab, "v2");
+    stack.refuses(&lab, "no-stream");
+}
+
+#[test]
+fn each_first_primary_and_a_build_that_cannot_start() {
+    let Some(lab) = lab_for_all() else { return };
+    let stack = Stack::up(&["--port", "18008"]);
+    for (primary, build) in [("1", "v2"), ("2", "v1"), ("3", "v2")] {
+        stack.tool("lead", &[primary]);
+        stack.takes(&lab, build);
+    }
+    stack.refuses(&lab, "no-start");
+}
+
+#[test]
+fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
+    let Some(lab) = lab_for_all() else { return };
+    let stack = Stack::up(&["--patroni-4", "--away", "--password", "--no-health", "--env", "SYNCHRONOUS=true"]);
+    stack.takes(&lab, "v2");
+    stack.refuses(&lab, "no-stream");
+    stack.refuses(&lab, "no-start");
+}
+
+/// The program is killed after the update of each member, and after it has sent the job that switches over.
+#[test]
+fn killed_at_each_step() {
+    let Some(lab) = lab_for_all() else { return };
+    let stack = Stack::up(&["--away", "--no-health"]);
+    for (step, build) in ["v2", "v1", "v2", "v1"].into_iter().enumerate() {
+        let steps = std::sync::atomic::AtomicUsize::new(0);
+        let proxy = Proxy::new(&lab.socket(1), move |call, when| {
+            let is_step = when == When::After && (call.service().is_some() || call.body.contains(r#"\"until\":"#));
+            if is_step && steps.fetch_add(1, std::sync::atomic::Ordering::SeqCst) == step {
+                Act::Kill
+            } else {
+                Act::Pass
+            }
+        });
+        stack.tool("write", &[]);
+        let program = Program::new(&proxy.socket());
+        let running = stack.apply(&program, build);
+        proxy.may_kill(&running);
+        assert_eq!(running.end().code, None, "step {step}");
+
+        let history = lab.program(2).run(&["history", &stack.name, "--json"]).json();
+        let change = history["changes"][0]["id"].as_str().unwrap();
+        let said = lab.program(2).run(&["resume", change, "--continue"]).exit(0);
+        stack.is_unharmed(1, &said);
+        assert!(lab.engine(1).list("services", &[("name", &format!("pinnace-{change}"))]).is_empty());
+    }
+}

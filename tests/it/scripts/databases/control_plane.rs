@@ -1,0 +1,261 @@
+//! Pins through the simulated control plane of pgEdge, which is found from its service.
+
+use super::*;
+
+const OLD: &str = "17.9-spock5.0.6-standard-2";
+const NEW: &str = "17.10-spock5.0.10-standard-1";
+const OWN: &str = "17.9-spock5.0.6-custom-1";
+const OTHER: &str = "17.9-spock5.0.6-custom-2";
+/// A version that the manifest lacks.
+const UNLISTED: &str = "17.11-spock5.0.10-standard-1";
+const BAD: &str = "17.9-spock5.0.6-bad-1";
+const INSTANCES: [&str; 3] = ["postgres-n1-a", "postgres-n1-b", "postgres-n2-a"];
+const VIA: [&str; 3] = ["--via", "control-plane", "--ack"];
+const MCP: &str = "[[service]]\nname = 'mcp'\nimage = 'r.example:5000/pgedge/mcp:1'\n\
+    labels = { 'pgedge.component' = 'service', 'pgedge.database.id' = 'shop', 'pgedge.service.id' = 'mcp' }\n";
+
+fn image(tag: &str) -> String {
+    format!("{HUB}/pgedge/pgedge-postgres:{tag}")
+}
+
+/// Returns an operator of the database `shop`, with the db nodes `n1` (two instances) and `n2`.
+fn operator(version: &str, more: &str) -> Operator {
+    operator_behind(version, more, |_, _| Act::Pass)
+}
+
+fn operator_behind(version: &str, more: &str, hook: impl Fn(&Call, When) -> Act + Send + Sync + 'static) -> Operator {
+    let mut text = nodes_and_registry(3);
+    for tag in [OLD, NEW, OWN, OTHER, UNLISTED, BAD] {
+        let _ = writeln!(
+            text,
+            "[[image]]\nref = '{}'\nbehaviour = '{}'",
+            image(tag),
+            if tag == BAD { "exit:1" } else { "run" }
+        );
+    }
+    let _ = writeln!(text, "[[image]]\nref = '{HUB}/pgedge/mcp:1'\n[[image]]\nref = '{HUB}/pgedge/control-plane:1'");
+    let _ = writeln!(text, "[[service]]\nname = 'plane'\nimage = '{HUB}/pgedge/control-plane:1'");
+    for name in INSTANCES {
+        let (id, node) = (&name[9..], &name[9..11]);
+        let _ = writeln!(text, "[[service]]\nname = '{name}'\nimage = '{}'", image(OLD));
+        let _ = writeln!(
+            text,
+            "labels = {{ 'pgedge.component' = 'postgres', 'pgedge.database.id' = 'shop', 'pgedge.node.name' = '{node}', 'pgedge.instance.id' = '{id}' }}"
+        );
+    }
+    let _ = writeln!(
+        text,
+        "{more}\n[control_plane]\nversion = '{version}'\nmanifest = {{ '17.9' = '{}', '17.10' = '{}' }}",
+        image(OLD),
+        image(NEW)
+    );
+    with_manifest(Swarm::of(&text).behind("node-1", hook))
+}
+
+fn with_manifest(mut operator: Operator) -> Operator {
+    let versions = pinnace_engine::version_manifest::VersionManifestLoader::built_in(&format!("{HUB}/pgedge"));
+    operator.given.cluster = operator.given.cluster.clone().with_versions(versions);
+    operator
+}
+
+fn spec(operator: &Operator) -> Value {
+    operator.wire.swarm.sim.with(|world| world.database("shop").unwrap().spec.clone())
+}
+
+fn edit_spec(operator: &Operator, edit: impl FnOnce(&mut Value)) {
+    operator.wire.swarm.sim.with(|world| edit(&mut world.database("shop").unwrap().spec));
+}
+
+fn tag_of(image: &Value) -> &str {
+    image.as_str().map_or("", |image| image.split('@').next().unwrap().rsplit(':').next().unwrap())
+}
+
+/// Returns the tags in the spec: of the database, and of each db node.
+fn pins(operator: &Operator) -> [String; 3] {
+    let spec = spec(operator);
+    [&spec, &spec["nodes"][0], &spec["nodes"][1]]
+        .map(|part| tag_of(&part["orchestrator_opts"]["swarm"]["image"]).to_owned())
+}
+
+fn runs(operator: &Operator) -> [String; 3] {
+    INSTANCES.map(|name| {
+        operator.wire.swarm.sim.with(|world| tag_of(&json!(world.find_service(name).unwrap().spec.image)).to_owned())
+    })
+}
+
+fn posts(operator: &Operator) -> Vec<Call> {
+    operator.writes().into_iter().filter(|call| call.path.starts_with("/v1/databases")).collect()
+}
+
+/// Lets the control plane update the database for a reason of its own.
+async fn next_update(operator: &Operator) {
+    let spec = spec(operator);
+    operator.wire.swarm.sim.with(|world| world.begin_database_task("shop", "update", spec));
+    pass(120).await;
+}
+
+async fn apply(operator: &Operator, options: &[&str]) -> Said {
+    operator.run(&[&["apply", "shop"], options, &VIA].concat()).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_kind_of_pin_ends_in_the_spec_and_survives_the_next_update() {
+    let operator = operator("v0.10.0", "");
+    let (own, other) = (image(OWN), format!("n2={}", image(OTHER)));
+    let file = operator.home().join("pins.toml");
+    std::fs::write(&file, "postgres_version = '17.10'\nspock_version = '5'\nimage = 'manifest'\n").unwrap();
+    let cases: [(&[&str], [&str; 3], [&str; 3]); 6] = [
+        (&[], ["", "", ""], [OLD; 3]),
+        (&["--pin", &own], [OWN, "", ""], [OWN; 3]),
+        (&["--pin", &other], [OWN, "", OTHER], [OWN, OWN, OTHER]),
+        (&["--unpin", "n2"], [OWN, "", ""], [OWN; 3]),
+        (&["--unpin", "."], ["", "", ""], [OLD; 3]),
+        (&["--pins", file.to_str().unwrap()], ["", "", ""], [NEW; 3]),
+    ];
+    for (options, in_spec, running) in cases {
+        let said = apply(&operator, options).await.exit(0);
+        assert_eq!(
+            (pins(&operator), runs(&operator)),
+            (in_spec.map(String::from), running.map(String::from)),
+            "{said:?}"
+        );
+        next_update(&operator).await;
+        assert_eq!(runs(&operator), running, "{options:?}");
+    }
+    assert!(updated(&operator).is_empty() && spec(&operator)["database_users"][0]["password"] == "stored-password");
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_db_node_goes_with_each_request_and_a_bad_one_ends_the_change() {
+    let operator = operator("v0.10.0", "");
+    let said = apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
+    says(&said, "updating resource swarm.service::postgres-n2-a");
+    let first: Value = serde_json::from_str(&posts(&operator)[0].body).unwrap();
+    assert_eq!((posts(&operator).len(), first.to_string().matches(OWN).count()), (2, 1));
+    says(&operator.run(&["pins", "shop"]).await, "control plane");
+
+    let said = apply(&operator, &["--pin", &image(BAD)]).await.exit(1);
+    assert_eq!((posts(&operator).len(), runs(&operator)), (3, [OWN; 3].map(String::from)), "{said:?}");
+    says(&said, "`pinnace apply database/shop --via control-plane`");
+    apply(&operator, &[]).await.exit(0);
+    next_update(&operator).await;
+    assert_eq!(runs(&operator), [OWN; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_is_direct_and_one_key_makes_it_last() {
+    let operator = operator("v0.10.0", "");
+    apply(&operator, &["--pin", &image(OWN)]).await.exit(0);
+    operator.run(&["rollback", "shop", "--ack"]).await.exit(0);
+    assert_eq!((posts(&operator).len(), runs(&operator)), (2, [OLD; 3].map(String::from)));
+    assert_eq!(updated(&operator)[..2], ["postgres-n1-b", "postgres-n1-a"], "the API's primary goes last");
+
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk.wait("the fleet", 30, |text| text.contains("shop")).await;
+    desk.press("g g down");
+    desk.wait("the key", 30, |text| text.contains("V make it last")).await;
+    desk.press("V");
+    desk.wait("the plan", 30, |text| text.contains("control plane") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 300, |text| text.contains("done")).await;
+    next_update(&operator).await;
+    assert_eq!(runs(&operator), [OLD; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
+    for (version, tag, why) in [("v0.9.0", OWN, "that needs 0.10"), ("v0.10.0", UNLISTED, "has no PostgreSQL 17.11")] {
+        let operator = operator(version, "");
+        let said = apply(&operator, &["--pin", &image(tag)]).await.exit(1);
+        says(&said, "error control-plane-refuses");
+        says(&said, why);
+        assert!(operator.writes().is_empty());
+    }
+    let operator = operator("v0.10.0", "");
+    operator.wire.swarm.sim.with(|world| world.database("shop").unwrap().state = "modifying");
+    says(&operator.run(&["plan", "shop", "--pin", &image(OWN)]).await, "warning control-plane-busy");
+    says(&apply(&operator, &["--pin", &image(OWN)]).await.exit(1), "error control-plane-busy");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_secret_and_no_limit_is_lost() {
+    let operator = operator("v0.10.0", MCP);
+    edit_spec(&operator, |spec| {
+        spec["memory"] = json!("2GiB");
+        spec["services"][0]["config"] = json!({ "jwt_secret": "S3CRET-MARK", "model": "m" });
+    });
+    let (complete, own) = (spec(&operator), image(OWN));
+    says(&apply(&operator, &["--pin", &own]).await.exit(1), "the secrets of service mcp, the exact `memory`");
+
+    let file = operator.home().join("spec.json");
+    let options = ["--pin", &own, "--spec", file.to_str().unwrap()];
+    std::fs::write(&file, complete.to_string().replace("2GiB", "4GiB")).unwrap();
+    says(&apply(&operator, &options).await.exit(1), "the spec file does not serve");
+    assert!(operator.writes().is_empty());
+
+    // The manifest's image needs no spec.
+    apply(&operator, &["--pin", &image(NEW)]).await.exit(0);
+    assert!(posts(&operator)[0].path.ends_with("/upgrade") && runs(&operator) == [NEW; 3]);
+
+    std::fs::write(&file, complete.to_string()).unwrap();
+    let said = apply(&operator, &options).await.exit(0);
+    says(&said, "info spec-from-file");
+    let now = spec(&operator);
+    assert_eq!(
+        (&now["memory"], &now["services"], runs(&operator)),
+        (&complete["memory"], &complete["services"], [OWN; 3].map(String::from))
+    );
+    let stored = operator.writes().into_iter().filter(|call| call.path.contains("/configs"));
+    let decoded = |call: Call| {
+        use base64::Engine as _;
+        let body: Value = serde_json::from_str(&call.body).unwrap();
+        let data = base64::engine::general_purpose::STANDARD.decode(body["Data"].as_str().unwrap_or_default()).unwrap();
+        call.body + &String::from_utf8_lossy(&data)
+    };
+    assert!(!stored.map(decoded).chain([said.out]).any(|text| text.contains("S3CRET-MARK")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_spec_that_changed_meanwhile_is_not_overwritten() {
+    let operator = operator("v0.10.0", "");
+    let file = operator.home().join("shop.plan").display().to_string();
+    operator.run(&["plan", "shop", "--pin", &image(OWN), "--via", "control-plane", "--out", &file]).await;
+    let saved = ["apply", &file, "--ack"];
+    let meanwhile = async {
+        while posts(&operator).is_empty() {
+            pass(1).await;
+        }
+        edit_spec(&operator, |spec| spec["cpus"] = json!("2"));
+    };
+    let (said, ()) = tokio::join!(operator.run(&saved), meanwhile);
+    says(&said, "another than when the plan was made");
+    assert_eq!((said.code == Some(0), posts(&operator).len(), &spec(&operator)["cpus"]), (false, 1, &json!("2")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn killed_at_every_write() {
+    let (own, whole) = (image(OWN), operator("v0.10.0", ""));
+    apply(&whole, &["--pin", &own]).await.exit(0);
+    for (nth, at) in
+        (1..=whole.writes().len()).flat_map(|nth| [(nth, When::Before), (nth, When::After)]).step_by(stride().min(3))
+    {
+        let first =
+            operator_behind(
+                "v0.10.0",
+                "",
+                move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass },
+            );
+        assert_eq!(apply(&first, &["--pin", &own]).await.code, None);
+        let second = with_manifest(first.wire.swarm.at("node-2"));
+        let said = match newest_change(&second, "shop").await {
+            Some(_) => resume(&second, "shop", &["--continue", "--ack"]).await,
+            None => apply(&second, &["--pin", &own]).await,
+        };
+        let ended = (said.code, pins(&second), runs(&second), posts(&first).len() + posts(&second).len());
+        assert_eq!(
+            ended,
+            (Some(0), [OWN, "", ""].map(String::from), [OWN; 3].map(String::from), 2),
+            "{at:?} write {nth}: {said:?}"
+        );
+    }
+}

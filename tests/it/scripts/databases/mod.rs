@@ -1,0 +1,152 @@
+//! Databases that speak for themselves: Patroni clusters, and pgEdge's control plane. `changes/patroni.rs` has the real Patroni.
+
+mod control_plane;
+mod kills;
+mod rollouts;
+mod watching;
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::keys::Desk;
+use super::revisions::newest_change;
+use super::rollouts::meddle;
+use super::{HUB, Operator, Swarm};
+use crate::lab::Said;
+use crate::support::proxy::{Act, Call, When};
+
+/// The members of the stack `db`.
+const MEMBERS: [&str; 3] = ["db_pg-1", "db_pg-2", "db_pg-3"];
+
+/// How an operator at `node-1` reaches Patroni.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Reach {
+    Port,
+    #[default]
+    Exec,
+    /// No member runs on that node.
+    Job,
+}
+
+/// A stack with a Patroni cluster, beside a service that is no member.
+#[derive(Clone, Copy, Default)]
+struct Stack {
+    reach: Reach,
+    /// The number of members that it lacks of three.
+    fewer: usize,
+    /// A further variable of each member.
+    variables: [&'static str; 3],
+    /// The label `pinnace.patroni` of the first member.
+    label: Option<&'static str>,
+    /// Further scenario text.
+    more: &'static str,
+}
+
+fn nodes_and_registry(nodes: usize) -> String {
+    let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
+    text.extend((1..=nodes).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = {}\n", node <= 3)));
+    text
+}
+
+impl Stack {
+    /// Starts the swarm, with this member as the primary.
+    fn led_by(self, primary: usize) -> Swarm {
+        let mut text = nodes_and_registry(4);
+        for (tag, behaviour) in [("1", "run"), ("2", "run"), ("no-stream", "no-stream"), ("no-start", "exit:1")] {
+            let _ = writeln!(text, "[[image]]\nref = '{HUB}/patroni:{tag}'\nbehaviour = '{behaviour}'");
+        }
+        let _ = writeln!(text, "[[image]]\nref = '{HUB}/app:1'\n[[image]]\nref = '{HUB}/app:2'");
+        let _ = writeln!(text, "[[service]]\nname = 'db_web'\nstack = 'db'\nimage = '{HUB}/app:1'\npinned = true");
+        for (at, name) in MEMBERS[..3 - self.fewer].iter().enumerate() {
+            let node = at + 1 + usize::from(self.reach == Reach::Job);
+            let _ = writeln!(
+                text,
+                "[[service]]\nname = '{name}'\nstack = 'db'\nimage = '{HUB}/patroni:1'\npinned = true\non_node = 'node-{node}'"
+            );
+            if let Some(label) = self.label.filter(|_| at == 0) {
+                let _ = writeln!(text, "labels = {{ 'pinnace.patroni' = '{label}' }}");
+            }
+            let variable = Some(self.variables[at]).filter(|one| !one.is_empty()).unwrap_or("A=b");
+            let _ = writeln!(text, "spec.TaskTemplate.ContainerSpec.Env = ['PATRONI_SCOPE=db', '{variable}']");
+            if self.reach == Reach::Port {
+                text.push_str("spec.EndpointSpec.Ports = [{ Protocol = 'tcp', TargetPort = 8008, PublishedPort = 8008, PublishMode = 'host' }]\n");
+            }
+        }
+        let swarm = Swarm::of(&(text + self.more));
+        swarm.sim.with(|world| world.appoint_primary(MEMBERS[primary - 1]));
+        swarm
+    }
+}
+
+fn stack(reach: Reach) -> Stack {
+    Stack { reach, ..Stack::default() }
+}
+
+/// Runs a verb with pins for all members that there are.
+async fn pin(operator: &Operator, verb: &str, tag: &str, options: &[&str]) -> Said {
+    let exists = |name: &&&str| operator.wire.swarm.sim.with(|world| world.find_service(name).is_ok());
+    let pins: Vec<String> =
+        MEMBERS.iter().filter(exists).map(|name| format!("--pin={name}={HUB}/patroni:{tag}")).collect();
+    let words: Vec<&str> =
+        [verb, "db"].into_iter().chain(pins.iter().map(String::as_str)).chain(options.iter().copied()).collect();
+    operator.run(&words).await
+}
+
+/// Returns the tags of the members.
+fn tags(swarm: &Swarm) -> Vec<String> {
+    let image = |name: &&str| swarm.sim.with(|world| Some(world.find_service(name).ok()?.spec.image.clone()));
+    let tag = |image: String| image.split('@').next().unwrap().rsplit(':').next().unwrap().to_owned();
+    MEMBERS.iter().filter_map(image).map(tag).collect()
+}
+
+/// Returns how often the primary changed, and how often rows were lost by that.
+fn harm(swarm: &Swarm) -> (u64, u64) {
+    swarm.sim.with(|world| (world.patroni("db").leader_changes, world.patroni("db").losses))
+}
+
+fn primary(swarm: &Swarm) -> String {
+    swarm.sim.with(|world| world.patroni("db").leader.clone()).unwrap_or_default()
+}
+
+/// Returns the services that an operator updated, in their order.
+fn updated(operator: &Operator) -> Vec<String> {
+    let name = |id: &str| operator.wire.swarm.sim.with(|world| world.find_service(id).unwrap().spec.name.clone());
+    operator.writes().iter().filter_map(Call::service).map(name).collect()
+}
+
+async fn jobs(swarm: &Swarm) -> usize {
+    let (_, body) = swarm.ask("node-2", http::Method::GET, "/services", &[]).await;
+    serde_json::from_str::<Vec<Value>>(&body)
+        .unwrap()
+        .iter()
+        .filter(|one| one["Spec"]["Mode"]["ReplicatedJob"].is_object())
+        .count()
+}
+
+/// Gives a member another image as `docker service update` does, and waits until it has started.
+async fn deploy(swarm: &Swarm, member: usize, tag: &str) {
+    let image = swarm.image(&format!("patroni:{tag}")).1;
+    meddle(swarm, MEMBERS[member - 1], |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
+    pass(40).await;
+}
+
+async fn pass(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+async fn resume(operator: &Operator, group: &str, options: &[&str]) -> Said {
+    let change = newest_change(operator, group).await.unwrap();
+    operator.run(&[&["resume", change["id"].as_str().unwrap()], options].concat()).await
+}
+
+#[track_caller]
+fn says(said: &Said, text: &str) {
+    assert!(said.out.contains(text) || said.err.contains(text), "no `{text}` in:\n{}{}", said.out, said.err);
+}
+
+/// Returns how many kills there are for each one that is tried.
+fn stride() -> usize {
+    if std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all") { 1 } else { 11 }
+}

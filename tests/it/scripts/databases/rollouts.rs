@@ -1,0 +1,288 @@
+//! Updates, restarts, rollbacks and drains of the members of a Patroni cluster.
+
+use super::*;
+
+const ALL: [Reach; 3] = [Reach::Port, Reach::Exec, Reach::Job];
+
+#[tokio::test(start_paused = true)]
+async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
+    for (reach, first) in ALL.into_iter().flat_map(|reach| (1..=3).map(move |first| (reach, first))) {
+        let swarm = stack(reach).led_by(first);
+        let operator = swarm.at("node-1");
+        let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
+        says(&said, "info member-order");
+        assert_eq!((tags(&swarm), harm(&swarm), jobs(&swarm).await), (vec!["2".to_owned(); 3], (1, 0), 0), "{said:?}");
+        assert_eq!(updated(&operator)[2], MEMBERS[first - 1], "{reach:?}");
+        assert!(said.took < Duration::from_secs(600), "a passed gate replaces the settle time");
+
+        let (operator, last) = (swarm.at("node-1"), primary(&swarm));
+        operator.run(&["redeploy", "db", "--ack"]).await.exit(0);
+        assert_eq!((updated(&operator).iter().rfind(|name| *name != "db_web"), harm(&swarm)), (Some(&last), (2, 0)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bad_build_touches_one_replica_whatever_the_options() {
+    let options: [&[&str]; 6] = [
+        &[],
+        &["--on-failure", "continue"],
+        &["--on-failure", "roll-back-unit"],
+        &["--order", "db_pg-1,db_pg-2"],
+        &["--partial", "--settle", "0"],
+        &["--allow", "cluster-not-whole"],
+    ];
+    for (nth, options) in options.into_iter().enumerate() {
+        for tag in ["no-stream", "no-start"] {
+            let swarm = stack(ALL[nth % 3]).led_by(1);
+            let operator = swarm.at("node-1");
+            let said = pin(&operator, "apply", tag, &[options, &["--ack"]].concat()).await.exit(1);
+            assert_eq!(updated(&operator), ["db_pg-2", "db_pg-2"], "{said:?}");
+            assert_eq!(
+                (tags(&swarm), harm(&swarm), jobs(&swarm).await),
+                (vec!["1".to_owned(); 3], (0, 0), 0),
+                "{said:?}"
+            );
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn going_on_after_a_failed_gate_never_reaches_the_primary() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    let operator = swarm.at("node-1");
+    let file = operator.home().join("db.plan").display().to_string();
+    pin(&swarm.at("node-1"), "plan", "no-stream", &["--out", &file]).await;
+    let killed = swarm.behind("node-1", |call, when| {
+        if call.what().contains(" f-- ") && when == When::After { Act::Kill } else { Act::Pass }
+    });
+    assert_eq!(killed.run(&["apply", &file]).await.code, None);
+    says(&resume(&operator, "db", &["--continue", "--ack", "--on-failure", "continue"]).await, "not whole");
+    assert_eq!((tags(&swarm)[0].as_str(), harm(&swarm)), ("1", (0, 0)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn roles_are_read_again_before_each_step() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    let moved = swarm.clone();
+    // The plan has pg-3 second; it becomes the primary while pg-2 is updated.
+    let is_first = std::sync::atomic::AtomicBool::new(true);
+    let operator = swarm.behind("node-1", move |call, when| {
+        if call.service().is_some() && when == When::After && is_first.swap(false, std::sync::atomic::Ordering::SeqCst)
+        {
+            moved.sim.with(|world| world.appoint_primary("db_pg-3"));
+        }
+        Act::Pass
+    });
+    pin(&operator, "apply", "2", &[]).await.exit(0);
+    assert_eq!(
+        (updated(&operator), harm(&swarm)),
+        (["db_pg-2", "db_pg-1", "db_pg-3"].map(String::from).to_vec(), (1, 0))
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_code_of_the_finding_restarts_a_primary_without_replicas() {
+    for reach in ALL {
+        let swarm = stack(reach).led_by(1);
+        deploy(&swarm, 2, "no-stream").await;
+        let operator = swarm.at("node-1");
+        let only = format!("--pin=pg-1={HUB}/patroni:2");
+        says(&operator.run(&["apply", "db", &only, "--ack"]).await.exit(1), "the cluster is not whole");
+
+        deploy(&swarm, 3, "no-stream").await;
+        for more in [&[][..], &["--partial", "--on-failure", "continue"], &["--allow", "cluster-not-whole"]] {
+            says(&operator.run(&[&["apply", "db", &only, "--ack"], more].concat()).await.exit(1), "no replica streams");
+        }
+        says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica streams");
+        assert!(updated(&operator).is_empty(), "{reach:?}");
+
+        operator.run(&["apply", "db", &only, "--ack", "--allow", "no-replica-streams"]).await;
+        assert_eq!((updated(&operator)[0].as_str(), harm(&swarm)), ("db_pg-1", (1, 1)), "as the finding said");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_mends_the_broken_members_first() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    swarm.sim.with(|world| world.appoint_primary("db_pg-1"));
+    // Both replicas break after the change, and recover with a restart.
+    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-3".to_owned()]));
+    let mending = swarm.clone();
+    let operator = swarm.behind("node-1", move |call, _| {
+        call.service().into_iter().for_each(|_| mending.sim.with(|world| world.patroni("db").diverged.clear()));
+        Act::Pass
+    });
+    operator.run(&["rollback", "db", "--ack", "--all-at-once"]).await.exit(0);
+    assert_eq!(updated(&operator), ["db_pg-3", "db_pg-2", "db_pg-1"]);
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_stops_at_a_member_that_has_diverged() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    swarm.sim.with(|world| world.patroni("db").diverged.insert("db_pg-1".to_owned()));
+    let operator = swarm.at("node-1");
+    let said = operator.run(&["rollback", "db", "--ack"]).await;
+    says(&said, "it has diverged");
+    says(&said, "patronictl reinit db db_pg-1");
+    assert_eq!((said.code != Some(0), updated(&operator)), (true, vec!["db_pg-1".to_owned()]), "{said:?}");
+
+    swarm.sim.with(|world| world.patroni("db").diverged.clear());
+    resume(&operator, "db", &["--continue"]).await;
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["1".to_owned(); 3], (2, 0)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_another_client_broke_is_rolled_back() {
+    let swarm = stack(Reach::Port).led_by(1);
+    deploy(&swarm, 2, "no-stream").await;
+    let operator = swarm.at("node-1");
+    operator.run(&["rollback", "db", "--ack"]).await.exit(0);
+    assert_eq!((updated(&operator), tags(&swarm)), (vec!["db_pg-2".to_owned()], vec!["1".to_owned(); 3]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paused_cluster_is_not_touched() {
+    for reach in ALL {
+        let swarm = stack(reach).led_by(1);
+        swarm.sim.with(|world| world.patroni("db").is_paused = true);
+        let operator = swarm.at("node-1");
+        let said = pin(&operator, "apply", "2", &["--ack"]).await.exit(1);
+        says(&said, "error patroni-paused");
+        assert!(updated(&operator).is_empty());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_candidate_may_lead() {
+    let swarm = Stack { variables: ["", "SIM_NOFAILOVER=1", ""], ..Stack::default() }.led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-3", (1, 0)));
+
+    let swarm = stack(Reach::Exec).led_by(2);
+    swarm.sim.with(|world| world.patroni("db").is_synchronous = true);
+    let said = pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    says(&said, "sync replica");
+    assert_eq!(harm(&swarm), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_primary_without_a_successor_warns_that_writes_stop() {
+    let nofailover = Stack { variables: ["", "SIM_NOFAILOVER=1", "SIM_NOFAILOVER=1"], ..Stack::default() };
+    for stack in [Stack { fewer: 2, ..Stack::default() }, nofailover] {
+        let swarm = stack.led_by(1);
+        let operator = swarm.at("node-1");
+        let said = pin(&operator, "apply", "2", &[]).await;
+        says(&said, "warning writes-stop");
+        assert!(updated(&operator).is_empty() && !said.out.contains("switch the primary over"));
+        pin(&operator, "apply", "2", &["--ack"]).await.exit(0);
+        assert_eq!((primary(&swarm).as_str(), harm(&swarm)), ("db_pg-1", (0, 0)));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_patroni_the_change_pauses_after_each_member() {
+    let moved = Stack { variables: ["SIM_PORT=8443"; 3], ..Stack::default() };
+    let swarm = moved.led_by(1);
+    let operator = swarm.at("node-1");
+    let said = pin(&operator, "apply", "2", &["--ack"]).await;
+    says(&said, "warning patroni-unreachable");
+    for count in 1..=2 {
+        assert_eq!(updated(&operator).len(), count);
+        resume(&operator, "db", &["--continue", "--ack"]).await;
+    }
+    assert_eq!((updated(&operator)[2].as_str(), tags(&swarm)), ("db_pg-1", vec!["2".to_owned(); 3]));
+
+    // The hint of that warning.
+    let swarm = Stack { label: Some("port=8443"), ..moved }.led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    let swarm = Stack { label: Some("prot=8443"), ..Stack::default() }.led_by(1);
+    says(&pin(&swarm.at("node-1"), "plan", "2", &[]).await, "warning patroni-label");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_switchover_takes_the_password_from_the_secret() {
+    let guarded = Stack { variables: ["SIM_PASSWORD=1"; 3], ..Stack::default() };
+    let swarm = guarded.led_by(1);
+    says(&pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(5), "secret=NAME");
+    assert_eq!((tags(&swarm)[0].as_str(), harm(&swarm)), ("1", (0, 0)));
+
+    let swarm = Stack { label: Some("secret=rest"), ..guarded }.led_by(1);
+    crate::scripts::revisions::secret(&swarm, "rest");
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    assert_eq!((harm(&swarm), jobs(&swarm).await), ((1, 0), 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_job_has_no_volume_and_shows_nowhere() {
+    let swarm = stack(Reach::Job).led_by(1);
+    let mut desk = Desk::open(&swarm.at("node-2"), (120, 40));
+    let operator = swarm.at("node-1");
+    let is_hidden = |desk: &Desk| assert!(!desk.text().contains("pinnace-"), "{}", desk.text());
+    tokio::join!(async { pin(&operator, "apply", "2", &[]).await.exit(0) }, desk.pass(90_000, is_hidden));
+    desk.press("v");
+    desk.pass(2000, is_hidden).await;
+    assert!(!operator.run(&["events"]).await.out.contains("pinnace-"));
+
+    let change = newest_change(&operator, "db").await.unwrap();
+    let made: Vec<Value> = operator
+        .writes()
+        .iter()
+        .filter(|call| call.path.ends_with("/services/create"))
+        .map(|call| serde_json::from_str(&call.body).unwrap())
+        .collect();
+    assert!(made.len() > 3);
+    for job in made {
+        let container = &job["TaskTemplate"]["ContainerSpec"];
+        assert!(job["Name"].as_str().unwrap().contains(change["id"].as_str().unwrap()), "{job}");
+        assert!(container["Command"][0] == "python3" && container["Mounts"].is_null(), "{job}");
+        assert!(
+            container["Image"].as_str().unwrap().contains("/patroni:") && job["TaskTemplate"]["Placement"].is_object()
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_switches_over_first_or_drains_nothing() {
+    for reach in [Reach::Port, Reach::Exec] {
+        let swarm = stack(reach).led_by(2);
+        let said = swarm.at("node-1").run(&["node", "drain", "node-2", "--ack"]).await.exit(0);
+        says(&said, "switch the primary over from pg-2");
+        says(&said, "the primary is pg-");
+        assert_eq!(harm(&swarm), (1, 0));
+    }
+    let swarm = stack(Reach::Exec).led_by(2);
+    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["node", "drain", "node-2", "--ack"]).await.exit(1), "error no-replica-streams");
+    assert_eq!(primary(&swarm), "db_pg-2");
+    operator.run(&["node", "drain", "node-2", "--ack", "--allow", "no-replica-streams"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_drain_says_when_it_takes_the_majority_of_etcd() {
+    let more = "[[image]]\nref = 'r.example:5000/etcd:3.5'\n[[service]]\nstack = 'db'\nimage = 'r.example:5000/etcd:3.5'\n\
+        each = [{ name = 'db_a', on_node = 'node-3' }, { name = 'db_b', on_node = 'node-4' }, { name = 'db_c', on_node = 'node-4' }]\n";
+    let operator = Stack { more, ..Stack::default() }.led_by(1).at("node-1");
+    says(
+        &operator.run(&["node", "drain", "node-4", "--dry-run"]).await,
+        "warning etcd-majority: db_a, db_b, db_c: 1 of 3",
+    );
+    assert!(!operator.run(&["node", "drain", "node-3", "--dry-run"]).await.out.contains("etcd-majority"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn there_and_back_in_the_console() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the roles", 30, |text| text.contains("primary")).await;
+    desk.press("g g R");
+    desk.wait("the plan", 30, |text| text.contains("switch the primary over from pg-2") && text.contains("a apply"))
+        .await;
+    desk.press("a");
+    desk.wait("the end", 300, |text| text.contains("done") && tags(&swarm) == ["1"; 3]).await;
+    assert_eq!(harm(&swarm), (2, 0));
+}
