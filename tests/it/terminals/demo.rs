@@ -28,7 +28,7 @@ pub fn demo_in(size: (u16, u16), variables: &[(&str, &str)]) -> (Terminal, tempf
 fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     let (mut terminal, folder) = demo((120, 40));
     terminal.wait("what is wrong, with its error", SOON, |text| {
-        text.contains("1 of 25 services needs attention")
+        text.contains("1 of 28 services needs attention")
             && text.contains(", exit 1")
             && text.contains("R roll back to")
     });
@@ -36,7 +36,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
     terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("plan is up to date"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    terminal.wait("all healthy", SOON, |text| text.contains("25 services healthy"));
+    terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);
     terminal.assert_given_back();
@@ -47,7 +47,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
 #[test]
 fn the_terminal_reports_the_mouse_only_while_it_is_on() {
     let (mut terminal, _folder) = demo((120, 40));
-    let is_painted = |text: &str| text.contains("1 of 25 services needs attention");
+    let is_painted = |text: &str| text.contains("1 of 28 services needs attention");
     terminal.wait("the fleet", SOON, is_painted);
     assert!(!terminal.written().contains("\u{1b}[?1000h"));
     terminal.press("M");
@@ -84,13 +84,13 @@ fn is_over(line: &str) -> bool {
 fn there_and_back(size: (u16, u16)) {
     let (terminal, _folder) = demo(size);
     let mut reader = Reader::new(terminal);
-    let wrong = |text: &str| text.contains("1 of 25") && text.contains(", exit 1");
+    let wrong = |text: &str| text.contains("1 of 28") && text.contains(", exit 1");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
     reader.terminal.wait("the plan", SOON, |text| text.contains("plan is up to date"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("all healthy", SOON, |text| text.contains("25 services healthy"));
+    reader.terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
     // Rolling back the change from its history line brings the initial problem back.
     reader.choose("history");
     // The journal is written a moment after the change has ended.
@@ -110,7 +110,7 @@ fn there_and_back(size: (u16, u16)) {
     reader.choose("apply");
     reader
         .terminal
-        .wait("what was wrong before", 3 * SOON, |text| text.contains("1 of 25") && text.contains("exit (1)"));
+        .wait("what was wrong before", 3 * SOON, |text| text.contains("1 of 28") && text.contains("exit (1)"));
     assert!(reader.pressed.len() <= 12, "{:?}", reader.pressed);
 }
 

@@ -11,7 +11,7 @@ use crate::terminals::demo::demo_in;
 const SOON: Duration = Duration::from_secs(20);
 
 fn is_shown(text: &str) -> bool {
-    text.contains("1 of 25") && text.contains("keys")
+    text.contains("1 of 28") && text.contains("keys")
 }
 
 fn send(terminal: &Terminal, signal: Signal) {
