@@ -4,7 +4,10 @@ use std::path::PathBuf;
 
 use super::help;
 use clap::{Arg, Args as ClapArgs, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use pinnace_core::change::Probe;
 use pinnace_core::finding::Code;
+use pinnace_core::logs::parse_seconds;
+use pinnace_core::plan::CareOptions;
 use pinnace_core::plan::{GUESSES, PartChoice, RollbackOptions};
 
 /// Console for Docker Swarm images: pin, plan, apply, watch, roll back
@@ -107,6 +110,21 @@ pub struct PlanArgs {
     /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
     #[arg(long, value_name = "FILE")]
     pub spec: Option<PathBuf>,
+    /// Let all nodes that may get a task pull the image before any task stops; the default for databases
+    #[arg(long)]
+    pub pull_first: bool,
+    /// Do not pull first
+    #[arg(long, conflicts_with = "pull_first")]
+    pub no_pull_first: bool,
+    /// Update N tasks of each service, then hold, and end with exit code 5; `resume` decides
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    pub canary: Option<u64>,
+    /// Watch the canary for this time (`5m`, at most `1d`), then release the rest if nothing failed
+    #[arg(long, value_name = "TIME", value_parser = hold_time)]
+    pub canary_for: Option<u64>,
+    /// Ask each new task: `http://:PORT/PATH`, `tcp://:PORT`, or `off`; default: the service's label `pinnace.probe`
+    #[arg(long, value_name = "URL", value_parser = |text: &str| Probe::read(text).map(|_| text.to_owned()))]
+    pub probe: Option<String>,
 }
 
 /// Who updates the services of a database.
@@ -156,10 +174,20 @@ impl PinEditArgs {
     }
 }
 
+fn hold_time(text: &str) -> Result<u64, String> {
+    Some(parse_seconds(text)?).filter(|seconds| *seconds <= 86_400).ok_or_else(|| "that is more than a day".to_owned())
+}
+
 impl PlanArgs {
+    pub fn care(&self) -> CareOptions {
+        let pull_first = (self.pull_first || self.no_pull_first).then_some(self.pull_first);
+        CareOptions { pull_first, canary: self.canary, canary_for: self.canary_for, probe: self.probe.clone() }
+    }
+
     /// Returns whether an option was given.
     pub fn is_some(&self) -> bool {
         self.send_credentials
+            || !self.care().is_default()
             || self.keep_credentials
             || self.start_first
             || self.stop_first

@@ -15,6 +15,7 @@ use pinnace_core::admission::{Admitted, Need};
 use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, OnFailure, OperatorCommand, Progress, SentCommand, StepPhase, StepProgress,
 };
+use pinnace_core::change::{Comparison, Question};
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{
@@ -50,7 +51,12 @@ pub async fn apply(
         // A stale plan is not even shown.
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
-            let hint = format!("plan again: `pinnace plan {} --out FILE`", drawn.draft.plan.group);
+            let verb = match drawn.draft.plan.kind {
+                PlanKind::Pin => format!("plan {}", drawn.draft.plan.group),
+                PlanKind::Nodes => "node …".to_owned(),
+                kind => format!("{} …", kind.as_str()),
+            };
+            let hint = format!("plan again: `pinnace {verb} --out FILE`");
             return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
         }
         return carry_out(&session, &drawn, how, json).await;
@@ -197,14 +203,17 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
         exit: Exit::Partial,
     })??;
     let exit = exit(&outcome, &progress);
+    let held = progress.held().filter(|_| outcome == RunOutcome::Detached);
+    let word = if held.is_some() { "held" } else { label(&outcome) };
     if json {
+        let comparison = held.and_then(|at| progress.steps[at].comparison.as_ref());
         let units: Vec<_> = progress.letters().iter().map(|step| step.label()).collect();
         session.out.json(&serde_json::json!({
-            "plan": plan, "outcome": label(&outcome), "units": units, "failures": failures(plan, &progress),
+            "plan": plan, "outcome": word, "checked": checked(plan, &progress), "comparison": comparison, "units": units, "failures": failures(plan, &progress),
             "notes": notes(plan, &progress), "steps": steps(plan, &progress)
         }));
     } else {
-        session.out.line(&format!("{}: {}", plan.group, label(&outcome)));
+        session.out.line(&format!("{}: {word}", plan.group));
     }
     if session.out.has_failed() {
         session.out.note(&format!("change {change} of {} ran without its output: {}", plan.group, label(&outcome)));
@@ -230,7 +239,7 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
         })
     };
     let signal = next().await;
-    out.note("stopping after the current unit; a second signal detaches from the change at once");
+    out.note("stopping after the current unit: the engine cannot stop within a service. A second signal detaches from the change at once");
     let _ = orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
     let signal = next().await;
     let _ = orders.send(SentCommand { command: OperatorCommand::Detach, signal, is_last: true });
@@ -244,6 +253,22 @@ fn failures(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     failed
         .map(|(step, Problem { why, hint })| serde_json::json!({ "service": step.name, "why": why, "hint": hint }))
         .collect()
+}
+
+/// Lists what was checked of the steps that were done, for JSON.
+fn checked(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
+    let steps = plan.steps.iter().zip(&progress.steps);
+    steps
+        .filter_map(|(step, progress)| {
+            Some(serde_json::json!({ "service": step.name, "text": progress.checked.as_ref()? }))
+        })
+        .collect()
+}
+
+/// Prints the new tasks of a hold beside the old ones.
+pub fn compare(out: &Out, comparison: &Comparison) {
+    comparison.lines().for_each(|line| out.line(&format!("    {line}")));
+    comparison.last_lines.iter().for_each(|line| out.line(&format!("    new task: {line}")));
 }
 
 /// Lists the notes of all steps, for JSON.
@@ -322,6 +347,9 @@ fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcom
                 ));
             }
         }
+        RunOutcome::Detached if progress.held().is_some() => out.note(&format!(
+            "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` it takes the canary back"
+        )),
         RunOutcome::Detached | RunOutcome::Lost(_) | RunOutcome::Unfinished(_) => {
             out.note(&format!(
                 "what next: `pinnace resume {change}{cluster}` lists how to go on: --continue, --roll-back or --keep"
@@ -360,7 +388,19 @@ impl EventPrinter {
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
             ChangeEventKind::Noted { unit, text } => format!("{}: note: {text}", name(*unit)),
             ChangeEventKind::Logged { unit, text } => format!("{}: control plane: {text}", name(*unit)),
-            ChangeEventKind::Asked { .. } | ChangeEventKind::Withdrawn => return,
+            ChangeEventKind::Checked { unit, text } => format!("{}: {text}", name(*unit)),
+            ChangeEventKind::Hold { unit, state } if state.is_released() => format!("{}: released", name(*unit)),
+            ChangeEventKind::Asked { question: Question::Held { unit } }
+                if let Some(comparison) = &progress.steps[*unit].comparison =>
+            {
+                out.line(&format!("{}  {}: held", event.at.clock(0), name(*unit)));
+                return compare(out, comparison);
+            }
+            ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return,
+            ChangeEventKind::Asked { .. }
+            | ChangeEventKind::Withdrawn
+            | ChangeEventKind::Hold { .. }
+            | ChangeEventKind::Compared { .. } => return,
             ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
             ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
             ChangeEventKind::Ended { text, .. } => text.clone(),

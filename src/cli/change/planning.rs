@@ -177,6 +177,7 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         allow: ways.allow.iter().cloned().collect(),
         via,
         spec_file,
+        care: ways.care(),
         ..PlanOptions::default()
     })
 }

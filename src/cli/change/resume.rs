@@ -62,6 +62,10 @@ pub async fn run(
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
+        let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image()).filter(|_| !json);
+        if let Some(step) = held.filter(|step| world.services.get(&step.service).is_some_and(|one| one.is_held())) {
+            session.cluster.compare(step, Default::default()).await.inspect(|one| apply::compare(&session.out, one));
+        }
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
     };
@@ -74,7 +78,7 @@ pub async fn run(
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
     let admitted = admit_change(&session, request, how).await?;
-    if !is_given_up(&slot) {
+    if !is_given_up(&slot) && slot.held_unit().is_none() {
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     apply::follow(&session, admitted, how, json).await

@@ -176,7 +176,7 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         desired: health.desired,
         state: health.state.label().to_owned(),
         // A rollout that is not stuck yet may already have the engine's reason why it will be.
-        error: error.filter(|_| health.state.is_trouble() || health.error.is_some()),
+        error: error.filter(|_| health.state.is_trouble() || health.error.is_some() || service.is_held()),
         crashes: health.crashes.as_ref().map(|crashes| StatusCrashes {
             count: crashes.count,
             seconds: crashes.within.as_secs(),

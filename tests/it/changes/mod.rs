@@ -1,5 +1,6 @@
 //! Changes on a real swarm.
 
+mod careful;
 mod custom_images;
 mod drains;
 mod failures;

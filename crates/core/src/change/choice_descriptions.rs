@@ -60,6 +60,7 @@ pub fn contradiction_note(step: &Step, state: StepState) -> String {
 pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     match order {
+        OperatorCommand::KeepAsIs if progress.held().is_some() && edited.is_empty() => "leave it held".to_owned(),
         OperatorCommand::Continue => {
             let (mut steps, stop) = to_continue(offered);
             // Of several edits of a node, the last one stays.

@@ -133,6 +133,11 @@ pub enum Question {
     /// The pause of step mode: one step is done, others remain.
     #[serde(rename = "next")]
     StepPause,
+    /// A step whose first tasks are new, while the others wait. It is still watched.
+    Held {
+        /// The step's index in the plan.
+        unit: usize,
+    },
     /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
     /// the step progresses.
     Stuck {
@@ -151,6 +156,9 @@ impl Question {
             Self::RollbackFailed => "not every service could be rolled back".to_owned(),
             Self::Stopped => "the change is stopped".to_owned(),
             Self::StepPause => "continue with the next unit?".to_owned(),
+            Self::Held { unit } => {
+                format!("{}{}", name(unit).chars().take(100).collect::<String>(), crate::journal::HELD)
+            }
             Self::Stuck { unit } => format!("{} neither fails nor progresses", name(unit)),
         };
         format!("{WAITS}{text}")
@@ -160,13 +168,15 @@ impl Question {
     pub fn choices(&self) -> &'static [OperatorCommand] {
         match self {
             Self::RollbackFailed => &[OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
+            // The write that restores the update policy would release the rest.
+            Self::Held { .. } => &[OperatorCommand::Continue, OperatorCommand::RollBack],
             _ => &[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
         }
     }
 }
 
 /// A task as the change screen shows it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskLine {
     /// The engine's id of the task.
     pub id: String,
@@ -258,6 +268,12 @@ pub enum ChangeEventKind {
         unit: usize,
         text: String,
     },
+    /// The hold of a step began, or is released.
+    Hold { unit: usize, state: super::HoldState },
+    /// The new tasks of a held step beside the old ones; it has log lines, and is not kept.
+    Compared { unit: usize, comparison: super::Comparison },
+    /// What was checked of a step that is about to be done.
+    Checked { unit: usize, text: String },
     /// A problem that delays the change: a step takes too long, or the swarm takes no writes.
     Trouble {
         /// The problem, for display; empty once it is over.

@@ -2,22 +2,27 @@
 //! and progress decide the next step.
 
 mod choice_descriptions;
+mod comparison;
 mod conflict_descriptions;
 mod event;
 mod external_edits;
 mod failure_hints;
 mod next;
+mod probe;
 mod progress;
 mod pull_diagnosis;
 mod service_observation;
 mod verdict;
 
+pub use crate::journal::HoldState;
 pub use choice_descriptions::{CommandContext, contradiction_note, offer};
+pub use comparison::{Comparison, LogCount, Side};
 pub use conflict_descriptions::{MEDDLED, OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
 pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCommand, StepPhase, TaskLine, WAITS};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::{after, stuck};
 pub use next::{Decision, ExecutionPolicy, OnFailure, next};
+pub use probe::{PROBE_LABEL, Probe, ProbeAnswer};
 pub use progress::{Progress, StepProgress};
 pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};
 pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};

@@ -127,7 +127,12 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let tried = progress.not_back.contains(&unit);
     // No policy takes an image to the next member of a database after one has failed.
     let is_database = is_member(plan, unit) || plan.steps[unit].via.is_some();
+    // A canary that stayed would keep its hold for ever.
+    let is_canary = progress.hold(unit).stands();
     match mode.on_failure {
+        OnFailure::Continue | OnFailure::Stop if is_canary => {
+            failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
+        }
         OnFailure::Continue if is_database => {
             failed(plan, steps, progress, ExecutionPolicy { on_failure: OnFailure::RollBackUnit, ..mode })
         }

@@ -1,5 +1,6 @@
 //! The progress of a change: the fold of its events.
 
+use super::HoldState;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -35,6 +36,11 @@ pub struct StepProgress {
     pub notes: Vec<String>,
     /// The last lines in the log of the control plane's task.
     pub log: Vec<String>,
+    pub hold: HoldState,
+    /// The last comparison in its hold.
+    pub comparison: Option<super::Comparison>,
+    /// What was checked before it was done.
+    pub checked: Option<String>,
 }
 
 impl StepProgress {
@@ -96,6 +102,9 @@ impl Progress {
             failure: None,
             notes: Vec::new(),
             log: Vec::new(),
+            hold: HoldState::None,
+            comparison: None,
+            checked: None,
         };
         Self {
             steps: vec![unit; units],
@@ -120,8 +129,8 @@ impl Progress {
         let mut progress = Self::new(steps);
         progress.seq = slot.seq;
         progress.by.clone_from(&slot.labels.by);
-        for (step, state) in progress.steps.iter_mut().zip(&slot.labels.units) {
-            step.state = *state;
+        for (at, (step, state)) in progress.steps.iter_mut().zip(&slot.labels.units).enumerate() {
+            (step.state, step.hold) = (*state, slot.labels.hold(at));
             if matches!(state, StepState::RollingBack | StepState::RolledBack) {
                 step.direction = Direction::Back;
             }
@@ -135,6 +144,15 @@ impl Progress {
     /// Returns the state of each step, in the plan's order.
     pub fn letters(&self) -> Vec<StepState> {
         self.steps.iter().map(|step| step.state).collect()
+    }
+
+    pub fn hold(&self, step: usize) -> HoldState {
+        self.steps.get(step).map_or(HoldState::None, |step| step.hold)
+    }
+
+    /// Returns the step that is on its way forward, and whose hold is not released.
+    pub fn held(&self) -> Option<usize> {
+        self.steps.iter().position(|step| step.hold.stands() && step.state == StepState::Updating)
     }
 
     /// Returns whether a step has, or may have, the new spec.
@@ -208,6 +226,9 @@ impl Progress {
             | ChangeEventKind::Tasks { unit, .. }
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
+            | ChangeEventKind::Hold { unit, .. }
+            | ChangeEventKind::Compared { unit, .. }
+            | ChangeEventKind::Checked { unit, .. }
             | ChangeEventKind::Failed { unit, .. } => {
                 self.apply_unit(*unit, event);
             }
@@ -255,6 +276,9 @@ impl Progress {
                 };
                 step.failure = Some(Problem::new(why, hint));
             }
+            ChangeEventKind::Hold { state, .. } => step.hold = *state,
+            ChangeEventKind::Compared { comparison, .. } => step.comparison = Some(comparison.clone()),
+            ChangeEventKind::Checked { text, .. } => step.checked = Some(text.clone()),
             ChangeEventKind::Logged { text, .. } => {
                 step.log.drain(..step.log.len().saturating_sub(LOG_LINES - 1));
                 step.log.push(text.clone());
@@ -278,6 +302,9 @@ impl Progress {
                     asked
                 {
                     self.passed.insert(unit);
+                }
+                if let Some(step) = self.held().filter(|unit| asked == Some(Question::Held { unit: *unit })) {
+                    self.steps[step].hold = HoldState::Ordered;
                 }
                 let stuck = matches!(asked, Some(Question::Stuck { .. }));
                 let failed = self.steps.iter().enumerate().filter(|(_, unit)| match unit.state {

@@ -93,7 +93,7 @@ impl ServiceObservation<'_> {
     pub fn policy_wait(&self) -> Duration {
         let policy = &self.service.policy;
         match self.service.update.as_ref().map(|update| &update.state) {
-            _ if self.scaling.is_some() => Duration::ZERO,
+            _ if self.scaling.is_some() || self.service.is_held() => Duration::ZERO,
             _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::UNPLACED_STOP,
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {

@@ -431,11 +431,26 @@ codes! {
         "an update replaces the whole spec, and the control plane does not give back the secrets of service mcp";
         "Follow the hint, or update the services themselves with `--via direct`.";
         "pgEdge's control plane, its API";
+    ControlPlaneRestarts = "control-plane-restarts", "warning":
+        "Each update by the control plane brings all services of the database to its spec, also those that the plan is not about.";
+        "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+        "Choose a quiet time, or update directly.";
+        "pgEdge's control plane, its API";
     SpecFromFile = "spec-from-file", "info; warning if the file has no secret for a service":
         "What the control plane drops or rounds on reading is taken from your complete spec. Nothing else of that file is posted.";
         "takes from the file: `jwt_secret` of service api";
         "Make sure that the file has every secret: one that it lacks is lost.";
         "pgEdge's control plane, its API";
+    NoCanary = "no-canary", "error; warning if another service of the plan has one":
+        "A canary needs a service with more tasks than go first. Jobs, databases and rollbacks have none.";
+        "it replaces 1 task, so none would wait";
+        "Plan without a canary. A probe is still asked, after the update.";
+        "Docker Engine 28.5, measured";
+    NoProbe = "no-probe", "error; warning for a label":
+        "The probe cannot be read, or no way leads to the tasks: that needs a network, or a port in host mode.";
+        "`pinnace.probe`: `80a` is not a port";
+        "Mend the label, or plan with another `--probe`, or `--probe off`.";
+        "Docker Engine 28.5, measured";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
         "The registry does not verify an image that a service rolls back to. It ran here, so nodes that ran it may have it cached.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, where the image ran: likely still cached";

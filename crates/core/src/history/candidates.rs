@@ -646,6 +646,7 @@ pub(super) mod tests {
                 pins_before: None,
                 pins_after: None,
                 accepts: Vec::new(),
+                ends_hold: None,
                 steps: vec![unit],
                 findings: Vec::new(),
                 extra: serde_json::Map::new(),

@@ -47,6 +47,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         pins_before: None,
         pins_after: None,
         accepts: Vec::new(),
+        ends_hold: None,
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         findings: Vec::new(),
         extra: UnknownKeys::new(),

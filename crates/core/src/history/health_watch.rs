@@ -47,7 +47,10 @@ impl HealthWatch {
             for service in world.members(group) {
                 // A service that is being updated, or not known, is neither in trouble nor well.
                 let settled = |health: &&Health| {
-                    !matches!(health.state, HealthState::Updating | HealthState::Starting | HealthState::Unknown)
+                    !matches!(
+                        health.state,
+                        HealthState::Held | HealthState::Updating | HealthState::Starting | HealthState::Unknown
+                    )
                 };
                 let Some(health) = world.health(&service.id).filter(settled) else { continue };
                 let is_trouble = health.state.is_trouble();

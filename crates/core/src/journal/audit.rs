@@ -427,6 +427,7 @@ mod tests {
             pins_before: None,
             pins_after: None,
             accepts: Vec::new(),
+            ends_hold: None,
             steps: Vec::new(),
             findings: Vec::new(),
             extra: serde_json::Map::new(),

@@ -257,6 +257,7 @@ mod tests {
             pins_before: None,
             pins_after: Some("image = \"pg:2\"\n".into()),
             accepts: Vec::new(),
+            ends_hold: None,
             steps: Vec::new(),
             findings: Vec::new(),
             extra: v1::UnknownKeys::new(),

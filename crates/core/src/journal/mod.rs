@@ -7,6 +7,7 @@ mod audit;
 mod external_deploy;
 mod external_event;
 mod group_history;
+mod hold;
 pub mod local_log;
 mod prune;
 mod slot;
@@ -20,6 +21,7 @@ pub(crate) use external_event::{EventAspect, EventTime, is_well, may_be_same_rev
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction};
 pub(crate) use external_event::{KnownEvents, add_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
+pub use hold::{HELD, HoldState};
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
 pub use slot::operator_name;
 pub use slot::{ChangeSlot, SlotContent, slot_name};

@@ -110,6 +110,10 @@ const JOB: &str = "pinnace.job";
 const SWITCHOVER: &str = "pinnace.switchover";
 
 impl SlotContent {
+    pub fn job(&self) -> Option<String> {
+        self.extra.get(JOB).cloned()
+    }
+
     pub fn announce_job(&mut self, name: &str) {
         self.extra.insert(JOB.to_owned(), name.to_owned());
     }

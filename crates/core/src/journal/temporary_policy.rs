@@ -1,4 +1,4 @@
-//! Update policies that stand in a spec only for the time of a rollback. The slot names each one before it is posted, so that
+//! Update policies that stand in a spec only for the time of a rollback or a canary. The slot names each one before it is posted, so that
 //! whoever ends the change can restore the service's own.
 
 use serde::{Deserialize, Serialize};
@@ -13,4 +13,11 @@ pub struct TemporaryPolicy {
     pub temporary: Value,
     /// The service's own `UpdateConfig`, exactly; `None` if it has none.
     pub own: Option<Value>,
+}
+
+impl TemporaryPolicy {
+    /// Returns whether it holds a rollout after its first batch.
+    pub fn is_hold(&self) -> bool {
+        self.temporary["Delay"] == crate::swarm::HOLD_DELAY
+    }
 }

@@ -16,6 +16,19 @@ pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
         .ok_or_else(|| format!("`{text}` is no time: use a duration (`5m`, `2h30m`) or a time of day (`03:10`)"))
 }
 
+/// Reads seconds, or a duration such as `2h30m`; returns the seconds.
+///
+/// # Errors
+/// What is allowed.
+pub fn parse_seconds(text: &str) -> Result<u64, String> {
+    let with_units = || u64::try_from(ago(text.trim())? / 1000).ok();
+    text.trim()
+        .parse()
+        .ok()
+        .or_else(with_units)
+        .ok_or_else(|| "use seconds, or a duration such as `90s`, `5m` or `1h30m`".to_owned())
+}
+
 /// Returns a duration such as `2h30m` in milliseconds.
 fn ago(text: &str) -> Option<i64> {
     let (mut sum, mut rest) = (0_i64, text);

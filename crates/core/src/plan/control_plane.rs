@@ -170,11 +170,34 @@ impl<'a> Planner<'a> {
                 }
             }
         }
+        self.note_others(&wishes);
         if self.steps.is_empty() {
             let message = "the control plane's spec has these images already";
             self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
         }
         Ok(())
+    }
+
+    /// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
+    fn note_others(&mut self, wishes: &BTreeMap<Part, Wish>) {
+        let differs = |service: &&Service| {
+            let is_unpinned =
+                part_of(service).and_then(|part| wishes.get(&part)).is_some_and(|wish| wish.pin.is_none());
+            let places = &service.places;
+            places.platforms.value.is_some()
+                || places.force_count() > 0
+                || (is_unpinned && digest_of(service.image()).is_some())
+        };
+        let others =
+            self.world.members(self.group).filter(|service| self.steps.iter().all(|step| !step.is_on(&service.id)));
+        let names: BTreeSet<String> =
+            others.filter(|service| part_of(service).is_some()).filter(differs).map(member_of).collect();
+        if !names.is_empty() && !self.steps.is_empty() {
+            let message = "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
+            let finding =
+                Finding::new(Severity::Warning, Code::ControlPlaneRestarts, Vec::from_iter(names).join(", "), message);
+            self.findings.push(finding.hint(format!("choose a quiet time; {DIRECT}")));
+        }
     }
 
     /// Returns the image that a service has after the steps so far.

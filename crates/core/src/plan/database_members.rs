@@ -114,7 +114,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns whether the new tasks of a step have a health check, of the spec or of the image; `None` if that is not known.
-    fn has_health_check(&self, step: &Step, service: &Service) -> Option<bool> {
+    pub(super) fn has_health_check(&self, step: &Step, service: &Service) -> Option<bool> {
         if service.health_check != HealthCheck::Inherited {
             return Some(service.health_check != HealthCheck::Disabled);
         }

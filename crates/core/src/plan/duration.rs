@@ -34,7 +34,9 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
     let batch = if runs_none || policy.start_first { start } else { STOP + start };
     let is_watched =
         batches > 0 && !service.mode.is_job() && !one_shot::has_finished(service, world.tasks(&service.id));
-    let monitor = if is_watched { policy.monitor } else { START };
+    let held =
+        step.image().and_then(|image| image.care.canary?.release_after).map(Duration::from_secs).unwrap_or_default();
+    let monitor = if is_watched { policy.monitor } else { START }.saturating_add(held);
     batch
         .saturating_mul(batches)
         .saturating_add(policy.delay.saturating_mul(batches.saturating_sub(1)))

@@ -14,6 +14,7 @@ mod model;
 mod options;
 mod patroni;
 mod planner;
+mod precautions;
 mod saved;
 mod steps;
 mod stored;
@@ -24,13 +25,17 @@ pub use edits::{SpecEdit, edits};
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
+pub use options::CareOptions;
 pub use options::{
-    CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via, needs_stop_first,
+    CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via, forbids_start_first,
+    needs_stop_first,
 };
 pub use planner::GUESSES;
 pub use planner::{PlanDraft, plan};
+pub use precautions::{EndedHold, forbids_canary};
 pub use saved::{SavedPlan, SavedPlanError};
-pub use steps::image::judge::assess_image;
+pub use steps::image::care::{Canary, Pull};
+pub use steps::image::judge::{assess_canary, assess_image};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep};
 pub(crate) use steps::node::drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};

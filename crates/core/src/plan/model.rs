@@ -93,6 +93,9 @@ pub struct Plan {
     /// What services have again although it was rolled back, and may keep from now on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<Acceptance>,
+    /// The held change of the group that it ends first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ends_hold: Option<super::EndedHold>,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
@@ -134,7 +137,8 @@ impl Plan {
 
     /// Describes what is done before a step, a line each.
     pub fn prelude(&self, at: usize) -> Vec<String> {
-        self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default()
+        let own = self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default();
+        [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
     }
 
     /// Returns whether a step is of a kind that only a newer pinnace knows.
@@ -272,6 +276,7 @@ pub fn identity(plan: &Plan) -> String {
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
     // A saved plan that accepts nothing keeps the id that an older program gave it.
     let all = if plan.accepts.is_empty() { all } else { serde_json::json!([all, plan.accepts]) };
+    let all = plan.ends_hold.as_ref().map_or_else(|| all.clone(), |hold| serde_json::json!([all, hold]));
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
 }
 

@@ -35,6 +35,26 @@ pub struct PlanOptions {
     /// The file with that database's complete spec.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub spec_file: Option<String>,
+    #[serde(skip_serializing_if = "CareOptions::is_default")]
+    pub care: CareOptions,
+}
+
+/// The operator's choice of precautions; `None` leaves one to the service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CareOptions {
+    pub pull_first: Option<bool>,
+    /// The number of tasks that go first.
+    pub canary: Option<u64>,
+    /// The seconds after which the others follow without an order.
+    pub canary_for: Option<u64>,
+    pub probe: Option<String>,
+}
+
+impl CareOptions {
+    pub fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// Who updates the services of a database.
@@ -101,7 +121,7 @@ pub enum UpdateOrderOption {
 }
 
 /// Returns the reason why a service cannot run an old and a new task side by side; `None` if it can.
-pub(crate) fn forbids_start_first(service: &Service) -> Option<&'static str> {
+pub fn forbids_start_first(service: &Service) -> Option<&'static str> {
     if service.mode.is_job() {
         Some("an update does not replace a job's tasks")
     } else if service.exclusive {

@@ -56,8 +56,11 @@ impl<'a> Planner<'a> {
 
     /// Gives the steps that stop members their rules, and puts them in order.
     pub(super) fn guard_members(&mut self) {
-        let stops = |step: &Step| step.action.is_active() && step.effect.restarts > 0 && step.via.is_none();
-        let is_drain = |step: &Step| step.node_action() == Some(NodeAction::Drain);
+        let stops =
+            |step: &Step| step.action.is_active() && step.effect.restarts + step.effect.ends > 0 && step.via.is_none();
+        let is_drain = |step: &Step| {
+            step.node_action() == Some(NodeAction::Drain) || step.replicas().is_some_and(|replicas| replicas.to == 0)
+        };
         let steps =
             self.steps.iter().enumerate().filter(|(_, step)| stops(step) && (step.image().is_some() || is_drain(step)));
         let mut stopped: Vec<(usize, &'a Service)> = Vec::new();
@@ -86,6 +89,11 @@ impl<'a> Planner<'a> {
         self.order_members();
     }
 
+    /// Returns whether the members that the plan stops do not start again.
+    fn stops_for_good(&self) -> bool {
+        matches!(self.kind, PlanKind::Nodes | PlanKind::Scale)
+    }
+
     fn guard_cluster(
         &mut self,
         (survey, cluster): (&Survey, &PatroniCluster),
@@ -96,10 +104,17 @@ impl<'a> Planner<'a> {
             .iter()
             .all(|one| self.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
         let silence = survey.silence.as_ref().filter(|_| !cluster.has_answered && !is_down);
-        let is_drain = self.kind == PlanKind::Nodes;
+        let is_drain = self.stops_for_good();
         members.sort_by_key(|one| PlannedRole::of(cluster, one.member));
         for (nth, one) in members.iter().enumerate() {
             let role = PlannedRole::of(cluster, one.member);
+            // A member without replicas is none any more.
+            let is_gone = |id: Option<&ServiceId>| {
+                self.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
+            };
+            let services: Vec<MemberService> = services.iter().filter(|one| !is_gone(Some(&one.id))).cloned().collect();
+            let mut cluster = cluster.clone();
+            cluster.members.retain(|member| !is_gone(member.service.as_ref()));
             let mut rule = MemberRule {
                 service: one.service.clone(),
                 role,
@@ -112,7 +127,7 @@ impl<'a> Planner<'a> {
             };
             if cluster.has_answered || cluster.is_paused || services.len() == 1 {
                 let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
-                self.foresee(cluster, one, &mut rule, before);
+                self.foresee(&cluster, one, &mut rule, before);
             }
             rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
             rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
@@ -129,7 +144,7 @@ impl<'a> Planner<'a> {
 
     /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
     fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: Vec<ServiceId>) {
-        let (is_drain, goes_back) = (self.kind == PlanKind::Nodes, self.kind == PlanKind::Rollback);
+        let (is_drain, goes_back) = (self.stops_for_good(), self.kind == PlanKind::Rollback);
         let is_tolerant = goes_back || self.options.allow.contains(Code::ClusterNotWhole.name());
         let mended = |member: &Member| {
             let is_mended = is_tolerant && !is_drain && before.iter().any(|service| member.is(service));
@@ -168,7 +183,7 @@ impl<'a> Planner<'a> {
 
     fn rule_in_words(&self, survey: &Survey, silence: Option<&String>, subject: String) -> Finding {
         if let Some(why) = silence {
-            let instead = if self.kind == PlanKind::Nodes {
+            let instead = if self.stops_for_good() {
                 "no switchover can be made"
             } else {
                 "replication cannot be checked, so the change pauses after each member"
@@ -182,6 +197,7 @@ impl<'a> Planner<'a> {
             PlanKind::Nodes => {
                 "the primary is switched over to a replica that streams; if that fails, nothing is drained"
             }
+            PlanKind::Scale => "replicas stop first, and the primary is switched over to one that stays and streams",
             PlanKind::Rollback => {
                 "each must stream before the next, the primary last; if one does not, the change asks"
             }
@@ -199,10 +215,10 @@ impl<'a> Planner<'a> {
 
     /// Lets the members change places with each other, whatever order the operator chose; all other steps keep theirs.
     fn order_members(&mut self) {
-        let is_member = |step: &Step| step.image().is_some() && !step.members.is_empty();
+        let is_member = |step: &Step| step.node().is_none() && !step.members.is_empty();
         let places: Vec<usize> = (0..self.steps.len()).filter(|at| is_member(&self.steps[*at])).collect();
         let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
-        members.sort_by_key(Step::role);
+        members.sort_by_key(|step| step.members[0].role);
         places.into_iter().zip(members).for_each(|(at, step)| self.steps[at] = step);
     }
 }

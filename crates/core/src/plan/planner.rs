@@ -37,7 +37,10 @@ pub struct PlanDraft {
 impl Plan {
     /// Returns whether the plan changes neither a service nor the pins, and accepts nothing.
     pub fn has_nothing_to_do(&self) -> bool {
-        self.steps.iter().all(|step| step.action == StepAction::None) && !self.changes_pins() && self.accepts.is_empty()
+        self.steps.iter().all(|step| step.action == StepAction::None)
+            && !self.changes_pins()
+            && self.accepts.is_empty()
+            && self.ends_hold.is_none()
     }
 
     /// Returns whether the plan changes the pins in force.
@@ -51,7 +54,10 @@ impl Plan {
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
     let mut work = Planner::new((goal, options), world, facts, now);
+    work.end_hold(matches!(goal, Goal::Back { .. }));
     match goal {
+        Goal::Back { group, scope, to: None }
+            if work.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
         Goal::Pins { text, set, .. } => work.pins(text, set),
         Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => work.nodes_back(to.as_ref()),
         Goal::Back { scope, to, .. } => work.back(scope, to.as_ref()),
@@ -86,6 +92,7 @@ pub(super) struct Planner<'a> {
     pub(super) used_choices: BTreeSet<String>,
     /// What the control plane says of the group.
     pub(super) managed: Option<&'a ManagedDatabase>,
+    pub(super) ends_hold: Option<super::EndedHold>,
 }
 
 impl<'a> Planner<'a> {
@@ -117,6 +124,7 @@ impl<'a> Planner<'a> {
             projected: BTreeMap::new(),
             used_choices: BTreeSet::new(),
             managed: None,
+            ends_hold: None,
         };
         match world.journal_fault() {
             Some(fault) => {
@@ -250,6 +258,7 @@ impl<'a> Planner<'a> {
 
     fn finish(mut self, now: Time) -> PlanDraft {
         self.order();
+        self.take_care();
         self.guard_members();
         self.busy();
         self.concurrent_changes();
@@ -269,6 +278,7 @@ impl<'a> Planner<'a> {
             && self.steps.iter().all(|step| step.action == StepAction::None)
             && self.pins_after == self.pins_before
             && self.findings.is_empty()
+            && self.ends_hold.is_none()
         {
             let message = match self.kind {
                 PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
@@ -291,6 +301,7 @@ impl<'a> Planner<'a> {
             pins_after: self.pins_after,
             steps: self.steps,
             accepts: self.accepts,
+            ends_hold: self.ends_hold,
             findings: self.findings,
             extra: serde_json::Map::new(),
         };
@@ -309,7 +320,9 @@ impl<'a> Planner<'a> {
 
     /// Adds an error if the group has an unfinished change.
     fn busy(&mut self) {
-        let Some(entry) = self.world.history(self.group).unfinished() else { return };
+        let Some(entry) = self.world.history(self.group).unfinished().filter(|_| self.ends_hold.is_none()) else {
+            return;
+        };
         let slot = &entry.slot.labels;
         // An unfinished change that has not begun is closed by the next claim if its owner shows no sign of
         // life; the claim checks that.

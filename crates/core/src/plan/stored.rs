@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use super::edits::SpecEdit;
+use super::steps::image::care::Care;
 use super::steps::image::pace::Pace;
 use super::steps::image::{CredentialOrigin, ImageStep};
 use super::steps::node::NodeStep;
@@ -87,6 +88,8 @@ pub(super) struct Unit {
     pace: Option<Pace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seconds: Option<u64>,
+    #[serde(default, skip_serializing_if = "Care::is_empty")]
+    care: Care,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     patroni: Vec<MemberRule>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -96,8 +99,19 @@ pub(super) struct Unit {
 }
 
 /// The kinds of format 3 that this version knows.
-const KINDS: [&str; 8] =
-    ["image", "revision", "scale", "node", "patroni-image", "patroni-revision", "patroni-node", "control-plane-image"];
+const KINDS: [&str; 11] = [
+    "image",
+    "revision",
+    "scale",
+    "node",
+    "patroni-image",
+    "patroni-revision",
+    "patroni-node",
+    "patroni-scale",
+    "control-plane-image",
+    "careful-image",
+    "careful-revision",
+];
 
 fn tag(step: &Step) -> String {
     let kind = match &step.kind {
@@ -141,7 +155,15 @@ impl Unit {
             .control_plane
             .as_ref()
             .map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file]));
-        common.into_iter().chain(risks).chain(restore).chain(all_at_once).chain(rules).chain(request).collect()
+        common
+            .into_iter()
+            .chain(risks)
+            .chain(restore)
+            .chain(all_at_once)
+            .chain(rules)
+            .chain(request)
+            .chain(self.care.binding())
+            .collect()
     }
 }
 
@@ -175,6 +197,7 @@ impl From<&Step> for Unit {
             tasks: Vec::new(),
             parts: None,
             pace: None,
+            care: Care::default(),
             seconds: step.seconds,
             patroni: step.members.clone(),
             control_plane: step.via.clone(),
@@ -189,6 +212,7 @@ impl From<&Step> for Unit {
                 changes_data: image.changes_data,
                 parts: image.parts.clone(),
                 pace: image.pace,
+                care: (*image.care).clone(),
                 ..common
             },
             StepKind::Scale(_) | StepKind::Unknown(_) => common,
@@ -230,6 +254,7 @@ impl TryFrom<Unit> for Step {
                 changes_data: unit.changes_data,
                 parts: unit.parts,
                 pace: unit.pace,
+                care: Box::new(unit.care),
             }),
         };
         let (is_tagged, members, via) = (unit.kind.is_some(), unit.patroni, unit.control_plane);

@@ -53,6 +53,7 @@ impl Plan {
         if active.is_empty() {
             let blocked = self.steps.iter().filter(|step| step.action == StepAction::Blocked).count();
             return match blocked {
+                0 if self.ends_hold.is_some() => self.describe_without_steps(),
                 0 => format!("{}: no service changes", self.describe_without_steps()),
                 _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
             };
@@ -101,7 +102,7 @@ impl Plan {
     pub(crate) fn describe_without_steps(&self) -> String {
         let names: Vec<&str> = self.accepts.iter().map(|one| one.name.as_str()).collect();
         if names.is_empty() {
-            return "pins only".to_owned();
+            return self.ends_hold.as_ref().map_or_else(|| "pins only".to_owned(), super::EndedHold::describe);
         }
         clean(&format!("accept what is back in {}", join_names(&names, 2)))
     }

@@ -33,17 +33,20 @@ const SETTLE_SECONDS: u32 = 10;
 /// The default of [`Settings::stuck_seconds`].
 const STUCK_SECONDS: u32 = 120;
 
+/// The default of [`Settings::probe_image`].
+const PROBE_IMAGE: &str = "busybox:1.37";
 /// The largest value of either that is accepted; a larger one is taken for a mistake.
 const LONGEST_SECONDS: u32 = 3600;
 
 /// The keys at the top level of the file.
-pub const KEYS: [&str; 16] = [
+pub const KEYS: [&str; 17] = [
     "theme",
     "keymap",
     "ascii",
     "read_only",
     "settle_seconds",
     "stuck_seconds",
+    "probe_image",
     "journal",
     "notify",
     "title",
@@ -75,6 +78,8 @@ pub struct Settings {
     pub settle_seconds: u32,
     /// The seconds a step may wait for something that does not come automatically before it counts as stuck.
     pub stuck_seconds: u32,
+    /// The image of the job that asks a probe.
+    pub probe_image: String,
     /// The place where changes are journaled.
     pub journal: JournalStore,
     /// The way to call the operator when a change ends or asks.
@@ -181,6 +186,7 @@ impl Default for Settings {
             accents: Vec::new(),
             guards: Vec::new(),
             control_planes: Vec::new(),
+            probe_image: PROBE_IMAGE.to_owned(),
         }
     }
 }
@@ -247,6 +253,7 @@ impl Settings {
             "read_only" => mistakes.locking.extend(boolean(text, entry).map(|value| self.read_only = value).err()),
             "settle_seconds" => self.settle_seconds = seconds(text, entry, 0)?,
             "stuck_seconds" => self.stuck_seconds = seconds(text, entry, 1)?,
+            "probe_image" => self.probe_image = string(text, entry)?,
             "journal" => {
                 let disk = one_of(text, entry, &["swarm", "disk"])? == "disk";
                 self.journal = if disk { JournalStore::Disk } else { JournalStore::Swarm };
@@ -489,6 +496,7 @@ mod tests {
             mouse: true,
             guards: Vec::new(),
             control_planes: Vec::new(),
+            probe_image: PROBE_IMAGE.to_owned(),
             accents: Vec::new(),
             manifest: VersionManifestSettings::default(),
             bases: [("ghcr.io/acme/api".to_owned(), "debian:12".to_owned())].into(),

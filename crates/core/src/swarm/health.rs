@@ -82,6 +82,8 @@ pub struct Health {
     pub engine_rolled_back: bool,
 }
 
+/// The time after which a hold needs attention.
+const LONG_HOLD: Duration = Duration::from_secs(3600);
 /// The period in which failures count towards a crash loop.
 const LOOP_WINDOW: Duration = Duration::from_secs(600);
 /// The run time from which an ended task counts as one that had come up.
@@ -116,7 +118,9 @@ pub(crate) fn assess(
         fresh: view.fresh().unwrap_or(running),
         error: if is_loud { view.error(state) } else { None },
         left: if running < desired && is_loud { view.left() } else { Vec::new() },
-        waits: if matches!(state, HealthState::Pending | HealthState::Updating) || (is_loud && view.pulls_long()) {
+        waits: if matches!(state, HealthState::Held | HealthState::HeldLong) {
+            Some(view.describe_hold(desired))
+        } else if matches!(state, HealthState::Pending | HealthState::Updating) || (is_loud && view.pulls_long()) {
             view.waits(state, running)
         } else {
             None
@@ -236,7 +240,30 @@ impl<'a> HealthInput<'a> {
                 _ => HealthState::Pending,
             };
         }
-        if updating { HealthState::Updating } else { HealthState::Ok }
+        match self.held_since() {
+            Some(since) if self.now.since(since) >= LONG_HOLD => HealthState::HeldLong,
+            Some(_) => HealthState::Held,
+            None if updating => HealthState::Updating,
+            None => HealthState::Ok,
+        }
+    }
+
+    fn new_tasks(&self) -> impl Iterator<Item = &Task> {
+        self.wanted().filter(|task| self.service.is_up_to_date(task))
+    }
+
+    /// Returns since when the spec holds a rollout; `None` if it does not.
+    fn held_since(&self) -> Option<Time> {
+        let since = || self.new_tasks().filter_map(|task| task.created).chain(self.service.updated).min();
+        self.service.is_held().then(|| since().unwrap_or(self.now))
+    }
+
+    fn describe_hold(&self, desired: u64) -> String {
+        if self.tasks.is_empty() {
+            "held".to_owned()
+        } else {
+            format!("held, {} of {desired} new", self.new_tasks().count())
+        }
     }
 
     /// Returns the state of a service that is finished or stopped as intended, or may be; `None` for all others.
@@ -416,6 +443,9 @@ impl<'a> HealthInput<'a> {
             if since.is_some() || state == HealthState::Starting {
                 return (since, false);
             }
+        }
+        if matches!(state, HealthState::Held | HealthState::HeldLong) {
+            return (self.held_since(), false);
         }
         if state.is_trouble() {
             // Tasks that run well beside it have no part in it.

@@ -133,6 +133,9 @@ impl ServiceMode {
     }
 }
 
+/// The delay of an update policy that holds a rollout, in nanoseconds: the longest that the engine takes.
+pub const HOLD_DELAY: u64 = i64::MAX.unsigned_abs();
+
 /// The update policy of a service (`UpdateConfig`), with the engine's defaults filled in.
 #[derive(Clone, Debug, PartialEq)]
 pub struct UpdatePolicy {
@@ -358,6 +361,16 @@ impl Service {
     /// Returns whether it has another spec than in an earlier reading. The engine also writes it on its own.
     pub(crate) fn is_edited_since(&self, earlier: &Self) -> bool {
         self.index > earlier.index && (self.rest != earlier.rest || self.places != earlier.places)
+    }
+
+    /// Returns whether its update policy holds a rollout after the first batch.
+    pub fn is_held(&self) -> bool {
+        self.policy.delay >= Duration::from_nanos(HOLD_DELAY / 2)
+    }
+
+    /// Returns whether a task has the image and the force counter of the spec.
+    pub fn is_up_to_date(&self, task: &Task) -> bool {
+        task.image == self.image() && task.places.force_count() == self.places.force_count()
     }
 
     /// Returns whether its rollout, or the engine's rollback, is paused: it stays half-way until another update.

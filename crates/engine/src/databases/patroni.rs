@@ -212,6 +212,7 @@ impl<'a> Patroni<'a> {
             command: command(secret.map(|name| format!("/run/secrets/{name}"))),
             secret: secret.cloned(),
             variables: if order["leader"].is_object() { &LOGIN } else { &[] },
+            ..Job::default()
         };
         let output = self.docker.run_job(host, job).await.map_err(|fault| fault.why())?;
         Ok(Some((answer(&output)?, Source::Job)))

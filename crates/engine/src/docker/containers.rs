@@ -35,10 +35,12 @@ pub(crate) struct Container {
     id: String,
     /// The task's template, which has the values of its variables.
     template: Value,
+    /// The ports that its node publishes for it alone.
+    ports: Value,
 }
 
 /// A command that runs once, beside a container.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Job {
     pub name: String,
     /// The id of its change; empty if it has none.
@@ -48,6 +50,9 @@ pub(crate) struct Job {
     pub secret: Option<String>,
     /// The names of the container's variables that it gets.
     pub variables: &'static [&'static str],
+    /// Its image, if that is not the container's, and the login for it.
+    pub image: Option<String>,
+    pub login: Option<pinnace_core::redacted::Redacted>,
 }
 
 fn text(value: &Value) -> String {
@@ -73,7 +78,18 @@ impl Container {
             addresses: entries(&task["NetworksAttachments"]).iter().filter_map(address).collect(),
             id: text(&status["ContainerStatus"]["ContainerID"]),
             template: task["Spec"].clone(),
+            ports: status["PortStatus"]["Ports"].clone(),
         })
+    }
+
+    pub(crate) fn has_networks(&self) -> bool {
+        !entries(&self.template["Networks"]).is_empty()
+    }
+
+    /// Returns the port at which its node publishes one of its own.
+    pub(crate) fn host_port(&self, port: u16) -> Option<u16> {
+        let entry = entries(&self.ports).iter().find(|one| one["TargetPort"] == port && one["Protocol"] == "tcp")?;
+        entry["PublishedPort"].as_u64()?.try_into().ok()
     }
 
     /// Returns the file in which it has a secret, by the secret's name.
@@ -95,6 +111,10 @@ impl Container {
     fn job_spec(&self, job: &Job, secrets: &[Value]) -> Value {
         let (own, labels) = (&self.template["ContainerSpec"], json!({ JOB: job.change }));
         let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
+        let (image, user) = job
+            .image
+            .clone()
+            .map_or_else(|| (text(&own["Image"]), text(&own["User"])), |image| (image, "65534".to_owned()));
         let mut constraints = entries(&self.template["Placement"]["Constraints"]).to_vec();
         constraints.push(format!("node.id=={}", self.node).into());
         let networks = entries(&self.template["Networks"]).iter().map(|network| json!({ "Target": network["Target"] }));
@@ -102,7 +122,7 @@ impl Container {
             "Name": job.name, "Labels": labels, "Mode": { "ReplicatedJob": {} }, "EndpointSpec": { "Mode": "dnsrr" },
             "TaskTemplate": {
                 "ContainerSpec": {
-                    "Image": own["Image"], "User": text(&own["User"]), "Command": job.command, "Labels": labels, "Secrets": secrets,
+                    "Image": image, "User": user, "Command": job.command, "Labels": labels, "Secrets": secrets,
                     "Env": variables.collect::<Vec<_>>(), "Healthcheck": { "Test": ["NONE"] }, "StopSignal": "SIGKILL",
                 },
                 "Networks": networks.collect::<Vec<_>>(),
@@ -170,10 +190,8 @@ impl Docker {
             let file = json!({ "Name": name, "UID": "0", "GID": "0", "Mode": 0o444 });
             secrets.push(json!({ "SecretID": secret["ID"], "SecretName": name, "File": file }));
         }
-        let spec = Bytes::from(beside.job_spec(job, &secrets).to_string());
-        let made = self.write(what, Method::POST, "/services/create", spec, &[]).await?;
-        let made: Value = serde_json::from_slice(&made).map_err(|error| DockerError::bad(what, error))?;
-        let path = format!("/tasks?{}", filters(&[("service", &[&text(&made["ID"])])]));
+        let made = self.create_job(&beside.job_spec(job, &secrets), job.login.as_ref()).await?;
+        let path = format!("/tasks?{}", filters(&[("service", &[made.as_str()])]));
         let task = loop {
             let tasks: Value = self.get(what, &path).await?;
             let has_ended =

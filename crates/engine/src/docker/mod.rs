@@ -25,6 +25,7 @@ mod logs;
 mod managers;
 mod node_ports;
 mod node_update;
+mod pull_job;
 mod read;
 mod restore;
 mod rollback_pace;

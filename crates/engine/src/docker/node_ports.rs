@@ -25,6 +25,14 @@ impl Docker {
         !self.address().starts_with("ssh://")
     }
 
+    /// Returns whether a server accepts a connection in time. Those in this process speak HTTP.
+    pub(crate) async fn connects(&self, host: &str, port: u16, time: Duration) -> bool {
+        if let (EngineAddress::Memory(_), Ok(client)) = (&self.endpoint().host, self.port_client(None)) {
+            return client.call(&base_url(false, host, port), None, time).await.is_ok();
+        }
+        matches!(tokio::time::timeout(time, tokio::net::TcpStream::connect((host, port))).await, Ok(Ok(_)))
+    }
+
     /// Returns a client, with TLS if there are settings for it. The nodes of a swarm in this process are in it too.
     pub(crate) fn port_client(&self, tls: Option<&CertificatePaths>) -> Result<PortClient, DockerError> {
         let connector = match (&self.endpoint().host, tls) {

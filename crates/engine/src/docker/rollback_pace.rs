@@ -1,4 +1,4 @@
-//! The posts of a rollback at its own pace: the engine's rollback, or an update with a temporary update policy.
+//! The posts that go at another pace than the service's own: a rollback, and a canary with its release.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ use super::spec_parts::meaning;
 use super::{json_decoder, spec_fields, splice};
 use pinnace_core::journal::{Direction, TemporaryPolicy};
 use pinnace_core::plan::{ImageStep, Pace, PaceMeans, SpecEdit};
-use pinnace_core::swarm::{Service, UPDATE_POLICY};
+use pinnace_core::swarm::{FailureAction, HOLD_DELAY, Service, UPDATE_POLICY};
 
 /// The update that a step posts to one version of a service.
 pub struct PacedUpdate {
@@ -50,18 +50,45 @@ impl ServiceRevision {
         self.paced.is_some()
     }
 
-    /// Returns whether the previous spec is this one with a temporary policy, which `docker service rollback` would bring back.
+    /// Returns whether the previous spec is a hold, or this one with a temporary policy, which `docker service rollback` would bring back.
     pub(crate) fn was_paced(&self, policies: &[TemporaryPolicy]) -> bool {
         self.previous_spec().is_some_and(|mut previous| {
-            let had = standing(&previous, &self.service, policies).is_some();
+            let had = standing(&previous, &self.service, policies);
             super::spec_parts::set(&mut previous, UPDATE_POLICY, self.spec.pointer(UPDATE_POLICY).cloned());
-            had && previous == self.spec
+            had.is_some_and(|had| had.is_hold() || previous == self.spec)
         })
     }
 
     /// Returns the service with its own update policy.
     pub(crate) fn own_service(&self) -> Service {
         Service { policy: json_decoder::policy(&self.spec), ..self.service.clone() }
+    }
+
+    /// Builds the update that gives a step's image to so many tasks, and holds the others. A failure pauses it however late it comes.
+    pub(crate) fn held(&self, step: &ImageStep, tasks: u64) -> Result<PacedUpdate, String> {
+        let body = self.planned(step, Direction::Forward, None)?;
+        let planned: Value = serde_json::from_str(&body).map_err(|_| "the spec cannot be read")?;
+        let order = if json_decoder::policy(&planned).start_first { "start-first" } else { "stop-first" };
+        let hold = json!({ "Parallelism": tasks, "Delay": HOLD_DELAY, "FailureAction": "pause", "Monitor": HOLD_DELAY, "MaxFailureRatio": 0, "Order": order });
+        self.with_temporary(&body, planned.pointer(UPDATE_POLICY), hold)
+    }
+
+    /// Builds the update that lets the other tasks follow. The engine's rollback would return to the hold, so it pauses instead.
+    pub(crate) fn released(&self) -> Result<PacedUpdate, String> {
+        let own = self.spec.pointer(UPDATE_POLICY);
+        let Some(mut policy) =
+            own.cloned().filter(|_| json_decoder::policy(&self.spec).on_failure == FailureAction::Rollback)
+        else {
+            return Ok(PacedUpdate { body: self.raw.clone(), is_engine_rollback: false, policy: None });
+        };
+        policy["FailureAction"] = "pause".into();
+        self.with_temporary(&self.raw, own, policy)
+    }
+
+    fn with_temporary(&self, body: &str, own: Option<&Value>, temporary: Value) -> Result<PacedUpdate, String> {
+        let body = with_policy(body, own, Some(&temporary))?;
+        let policy = TemporaryPolicy { service: self.service.id.clone(), temporary, own: own.cloned() };
+        Ok(PacedUpdate { body, is_engine_rollback: false, policy: Some(policy) })
     }
 
     /// Builds the update of a step. The engine's rollback is used only if `pace` allows it and it gives the same spec. `known` are the

@@ -21,12 +21,16 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Failed { unit, why, hint } => {
             tracing::warn!("change {change}: {}: failed: {why}; hint: {hint}", name(unit));
         }
-        ChangeEventKind::Noted { unit, text } | ChangeEventKind::Logged { unit, text } => {
+        ChangeEventKind::Noted { unit, text }
+        | ChangeEventKind::Logged { unit, text }
+        | ChangeEventKind::Checked { unit, text } => {
             tracing::info!("change {change}: {}: {text}", name(unit))
         }
         ChangeEventKind::Trouble { text } if text.is_empty() => tracing::info!("change {change}: the problem is over"),
         ChangeEventKind::Trouble { text } => tracing::warn!("change {change}: {text}"),
         ChangeEventKind::Asked { question } => tracing::info!("change {change} asks: {}", question.describe(plan)),
+        ChangeEventKind::Hold { unit, state } => tracing::info!("change {change}: {}: hold: {state:?}", name(unit)),
+        ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
         ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.label()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),

@@ -35,6 +35,8 @@ pub struct ExecuteOptions {
     pub settle: Duration,
     /// The time that a step may wait for something that will not happen automatically, before it counts as stuck.
     pub stuck: Duration,
+    /// The image of the job that asks a probe.
+    pub probe_image: String,
     /// The operator's name.
     pub by: String,
 }
@@ -42,7 +44,13 @@ pub struct ExecuteOptions {
 impl ExecuteOptions {
     /// Returns the options that the settings give to a change by the operator of this process.
     pub fn new(settings: &Settings, mode: ExecutionPolicy) -> Self {
-        Self { mode, settle: settings.settle(), stuck: settings.stuck(), by: identity::operator() }
+        Self {
+            mode,
+            settle: settings.settle(),
+            stuck: settings.stuck(),
+            probe_image: settings.probe_image.clone(),
+            by: identity::operator(),
+        }
     }
 }
 
@@ -185,10 +193,10 @@ pub async fn execute(
 ) -> Result<RunOutcome, StartRefusal> {
     let ExecutionStart { admitted, change, unfinished } = start;
     let (mut run, begun) = if let Some(unfinished) = unfinished {
-        let order = unfinished.order;
+        let (order, held) = (unfinished.order, unfinished.slot.held_unit());
         let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
         run.is_acknowledged = admitted.takeover().is_some_and(|takeover| takeover.is_acknowledged);
-        let begun = run.resume_with(order).await;
+        let begun = run.resume_with(order, held).await;
         (run, begun)
     } else {
         let mut run = start::begin(cluster, &admitted, change, options, control).await?;

@@ -1,5 +1,6 @@
 //! The takeover of an unfinished change.
 
+use super::RunOutcome;
 use super::concurrent_checks::absent_nodes;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::{self, ChangeRun};
@@ -11,16 +12,23 @@ use crate::identity;
 use crate::journal::Liveness;
 use pinnace_core::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Progress};
+use pinnace_core::change::{ExecutionPolicy, OnFailure};
+use pinnace_core::journal::Direction;
 use pinnace_core::journal::{ChangeSlot, ChangeState, OperatorCommandEntry, TAKEOVER, VERSION};
 use pinnace_core::plan::ChangeRecord;
+use pinnace_core::plan::EndedHold;
 use pinnace_core::sanitize::clean;
+use std::time::Duration;
+use tokio::sync::mpsc;
 
+/// The time after which the way back of a canary is stuck, while another change waits for it.
+const HOLD_PATIENCE: Duration = Duration::from_secs(10);
 /// The text between the present operator's name and that of the operator who began the change.
 const BEGUN_BY: &str = ", begun by ";
 /// An unfinished change whose owner shows no sign of life, with the order that takes it over.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
-    slot: ChangeSlot,
+    pub slot: ChangeSlot,
     record: ChangeRecord,
     pub order: OperatorCommand,
 }
@@ -50,7 +58,10 @@ pub(super) async fn unfinished(
     let slot = slots.into_iter().find(|slot| slot.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
     let record =
         journal.record(&slot.change).await.map_err(TakeoverRefusal::Fault)?.ok_or(TakeoverRefusal::NoRecord)?;
-    if !is_silent(&slot) && journal.liveness(&slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive {
+    if !is_silent(&slot)
+        && slot.held_unit().is_none()
+        && journal.liveness(&slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive
+    {
         return Err(TakeoverRefusal::OwnerAlive(slot.labels.by));
     }
     Ok(Unfinished { slot, record, order: takeover.order })
@@ -115,6 +126,7 @@ pub(super) async fn begin(
     let mut run = ChangeRun::new(cluster, record, options, run::OwnedLease { keeper, owner: mine }, control, progress);
     run.doubt = slot.labels.post;
     run.policies = slot.labels.policies();
+    run.job = slot.labels.job();
     // If the change stopped for something, its slot names it, and the order to continue is the answer.
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.answered.push(slot.labels.sum.clone());
@@ -127,6 +139,57 @@ pub(super) async fn begin(
     Ok(run)
 }
 
+/// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
+pub(super) async fn end_hold(
+    cluster: &Cluster,
+    hold: &EndedHold,
+    options: &ExecuteOptions,
+) -> Result<(), StartRefusal> {
+    let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {} {what}", hold.change) };
+    let slots = cluster.journal.slots().await.map_err(StartRefusal::Fault)?;
+    let Some(slot) = slots.into_iter().find(|slot| slot.change == hold.change && !slot.labels.state.is_terminal())
+    else {
+        return Ok(());
+    };
+    let unit = slot.held_unit().ok_or_else(|| stale("goes on"))?;
+    let record = cluster
+        .journal
+        .record(&slot.change)
+        .await
+        .map_err(StartRefusal::Fault)?
+        .ok_or_else(|| stale("has no record"))?;
+    let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
+    let options =
+        ExecuteOptions { mode, settle: Duration::ZERO, stuck: HOLD_PATIENCE.min(options.stuck), ..options.clone() };
+    let ((_orders, orders), (events, _)) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
+    let unfinished = Unfinished { slot, record, order: OperatorCommand::RollBack };
+    let mut run = begin(
+        cluster.clone(),
+        unfinished,
+        "for another change of the group",
+        options,
+        ChangeChannels { orders, events },
+    )
+    .await?;
+    let taken_back = async {
+        run.find_hold(unit).await?;
+        if run.progress.order.is_none() {
+            run.emit(ChangeEventKind::Withdrawn);
+            run.progress.ordered_back = true;
+            run.take_step(unit, Direction::Back).await?;
+        }
+        Ok::<(), LeaseLost>(())
+    };
+    taken_back
+        .await
+        .map_err(|(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why))| stale(&format!("did not end: {why}")))?;
+    run.obey(OperatorCommand::KeepAsIs.into());
+    match Box::pin(run.carry_on()).await {
+        RunOutcome::Ended(_) => Ok(()),
+        _ => Err(stale("did not end: `pinnace resume` says why")),
+    }
+}
+
 /// Returns the operator's name for the slot: the one who takes over, and the one who began the change.
 fn taker(by: &str, before: &str) -> String {
     let by = clean(by);
@@ -136,7 +199,13 @@ fn taker(by: &str, before: &str) -> String {
 
 impl ChangeRun {
     /// Begins to carry out the order with which a change was taken over.
-    pub(super) async fn resume_with(&mut self, order: OperatorCommand) -> Result<(), LeaseLost> {
+    pub(super) async fn resume_with(&mut self, order: OperatorCommand, held: Option<usize>) -> Result<(), LeaseLost> {
+        if let Some(unit) = held {
+            self.find_hold(unit).await?;
+        }
+        if self.progress.order.is_some() && order != OperatorCommand::RollBack {
+            return Ok(());
+        }
         // A rollback has to read each of these services anyway.
         if order != OperatorCommand::RollBack {
             self.find_reversed().await?;

@@ -66,11 +66,13 @@ pub struct ChangeRun {
     pub(super) instead: Option<usize>,
     /// The job that the slot names.
     pub(super) job: Option<String>,
+    /// Set once the nodes have the images that are pulled first.
+    pub(super) has_pulled: bool,
     /// The trouble reported about hanging slot writes, while it lasts.
     slow: Option<String>,
     log_failed: bool,
     /// Set once nobody will answer a question any more.
-    is_unattended: bool,
+    pub(super) is_unattended: bool,
     /// The orders that the slot does not name yet.
     pressed: Vec<OperatorCommandEntry>,
     events: mpsc::UnboundedSender<ChangeEvent>,
@@ -106,6 +108,7 @@ impl ChangeRun {
             answered,
             instead: None,
             job: None,
+            has_pulled: false,
             slow,
             log_failed,
             is_unattended: false,
@@ -130,7 +133,10 @@ impl ChangeRun {
         let event = ChangeEvent { index: self.log.len() as u64, at: self.cluster.docker.clock().now(), kind };
         self.progress.apply(&event);
         log_event(&self.record, &event.kind);
-        if !matches!(event.kind, ChangeEventKind::Tasks { .. } | ChangeEventKind::Logged { .. }) {
+        if !matches!(
+            event.kind,
+            ChangeEventKind::Tasks { .. } | ChangeEventKind::Logged { .. } | ChangeEventKind::Compared { .. }
+        ) {
             self.log.push(event.clone());
         }
         let _ = self.events.send(event);

@@ -87,6 +87,7 @@ fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
     is_short(service, open_nodes)
         // No count says that a task of a global job failed.
         || service.mode == ServiceMode::GlobalJob
+        || service.is_held()
         || service.update.as_ref().is_some_and(|update| update.state != UpdateState::Completed)
 }
 

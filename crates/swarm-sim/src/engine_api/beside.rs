@@ -17,7 +17,7 @@ pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> 
     let (host, port) = authority.rsplit_once(':')?;
     let answer = sim.with(|world| match port {
         "3000" => Some(control_plane_api::answer(world, asked)),
-        _ => host.starts_with("10.77.").then(|| world.ask_patroni(authority, &asked.path).map(|body| (200, body))),
+        _ => host.starts_with("10.77.").then(|| world.ask_node(authority, &asked.path)),
     })?;
     Some(json_or_refusal(answer))
 }

@@ -139,7 +139,8 @@ impl World {
     fn start(&mut self, id: &Id) {
         let now = self.now;
         let order = self.tasks.get(id).and_then(|task| super::patroni::order_in(task.spec.container("Command")?));
-        let output = order.map(|order| self.run_helper(&order));
+        let probed = self.tasks.get(id).and_then(|task| self.run_probe(task.spec.container("Command")?));
+        let output = order.map(|order| self.run_helper(&order)).or(probed);
         if let Some(task) = self.tasks.get_mut(id) {
             task.output = output;
             task.started = Some(now);
@@ -154,7 +155,9 @@ impl World {
         let user = task.spec.container("User").and_then(serde_json::Value::as_str).unwrap_or_default();
         let why = if user.starts_with("nosuch") {
             Some((format!("unable to find user {user}: no matching entries in passwd file"), 128))
-        } else if let Some(program) = program.filter(|program| program.starts_with("/nonexistent")) {
+        } else if let Some(program) =
+            program.filter(|program| program.starts_with("/nonexistent") || *program == "/pinnace-only-pulls")
+        {
             Some((no_program(program, self.engine.minor), 127))
         } else if behaviour == Behaviour::NoProgram {
             Some((no_program("/behave", self.engine.minor), 127))

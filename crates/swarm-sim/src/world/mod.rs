@@ -18,6 +18,7 @@ mod logs;
 pub mod model;
 mod nodes;
 mod patroni;
+mod probes;
 mod pull;
 pub mod render;
 mod replicated;

@@ -181,6 +181,7 @@ impl World {
         for service in moved {
             self.write_service(&service, |_| ());
         }
+        self.forget_delays();
         self.settle();
         Ok(())
     }

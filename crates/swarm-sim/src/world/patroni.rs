@@ -36,14 +36,8 @@ fn variable<'a>(task: &'a Task, name: &str) -> Option<&'a str> {
         .find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 
-fn scope(task: &Task) -> Option<&str> {
+pub(super) fn scope(task: &Task) -> Option<&str> {
     variable(task, "PATRONI_SCOPE")
-}
-
-/// Returns the address of a member's task in its network.
-pub(super) fn address(task: &Task) -> Option<String> {
-    let [.., third, fourth] = task.id.as_bytes() else { return None };
-    scope(task).map(|_| format!("10.{}.{third}.{fourth}", task.id.as_bytes()[0]))
 }
 
 /// Returns the order of a command that runs pinnace's helper.
@@ -155,19 +149,18 @@ impl World {
             .filter(|task| task.state == TaskState::Running && task.is_wanted() && scope(task).is_some())
             .find(|task| {
                 let own = variable(task, "SIM_PORT").unwrap_or("8008");
-                let is_there =
-                    task.node.as_ref().and_then(|node| self.nodes.get(node)).is_some_and(|node| node.address == host);
-                let mut ports =
-                    task.spec.value.pointer("/EndpointSpec/Ports").and_then(Value::as_array).into_iter().flatten();
-                let is = |value: &Value, port: &str| value.as_u64() == port.parse().ok();
-                (address(task).as_deref() == Some(host) && own == port)
-                    || (is_there && ports.any(|one| is(&one["PublishedPort"], port) && is(&one["TargetPort"], own)))
+                (super::probes::address(task).as_deref() == Some(host) && own == port)
+                    || self.published_port(task, host, port).is_some_and(|target| Ok(target) == own.parse())
             })
     }
 
     /// Answers a GET at an address; `None` if nothing listens there.
-    pub fn ask_patroni(&self, authority: &str, path: &str) -> Option<Value> {
-        self.rest(self.member_at(authority)?, path)
+    pub fn ask_node(&self, authority: &str, path: &str) -> Option<(u16, Value)> {
+        let (host, port) = authority.rsplit_once(':')?;
+        match self.member_at(authority) {
+            Some(member) => Some((200, self.rest(member, path)?)),
+            None => Some((self.probed(host, port)?, Value::Null)),
+        }
     }
 
     fn ordered_member(&self, member: &Value) -> Option<&Task> {

@@ -112,7 +112,7 @@ impl World {
         let own = self.nodes.get(&node).map(|node| node.architecture.clone()).unwrap_or_default();
         let looked = self.look(&named, task.spec.auth.as_deref());
         let error = self.pull_error(&named, looked.as_ref().err()).unwrap_or(no_image);
-        let found = looked.ok().filter(|manifest| {
+        let found = looked.ok().filter(|manifest| manifest.behaviour != Behaviour::NoLayer).filter(|manifest| {
             // The platform of a single manifest is not checked; an index must list the node's platform.
             manifest.platforms.as_ref().is_some_and(|platforms| platforms.len() == 1 && manifest.runs_on.len() == 1)
                 && !manifest.media_type.contains("index")

@@ -171,7 +171,7 @@ impl World {
             let _ = write!(out, ",\"ContainerStatus\":{{\"ContainerID\":\"{id}\",\"PID\":{pid},\"ExitCode\":{exit}}}");
         }
         let _ = write!(out, ",\"PortStatus\":{{}}}},\"DesiredState\":\"{}\"", task.desired.word());
-        if let Some(address) = super::patroni::address(task) {
+        if let Some(address) = super::probes::address(task) {
             let _ = write!(
                 out,
                 ",\"NetworksAttachments\":[{{\"Network\":{{\"ID\":\"net\"}},\"Addresses\":[\"{address}/8\"]}}]"

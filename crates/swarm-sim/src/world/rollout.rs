@@ -113,6 +113,20 @@ impl World {
         self.with_rollout(id, Self::advance);
     }
 
+    /// Begins the rollouts anew that wait between two batches, as a new leader does: each replaces one more batch at once.
+    pub(super) fn forget_delays(&mut self) {
+        let waits = |rollout: &Rollout| {
+            !rollout.queue.is_empty() && rollout.workers.iter().all(|worker| matches!(worker, UpdateWorker::Waiting))
+        };
+        let mut waiting: Vec<Id> =
+            self.rollouts.iter().filter(|(_, rollout)| waits(rollout)).map(|(id, _)| Id::clone(id)).collect();
+        waiting.sort();
+        for id in waiting {
+            self.rollouts.remove(&id);
+            self.plant(super::MILLI, Timer::Reconcile(id));
+        }
+    }
+
     fn with_rollout(&mut self, id: &Id, step: impl FnOnce(&mut Self, &Id, &mut Rollout)) {
         let Some(mut rollout) = self.rollouts.remove(id) else { return };
         step(self, id, &mut rollout);

@@ -18,7 +18,7 @@ const MOST: usize = 50;
 const TROUBLE: &str = "trouble";
 
 /// The states that `state:` can name.
-const STATES: [HealthState; 14] = [
+const STATES: [HealthState; 15] = [
     HealthState::Failing,
     HealthState::CrashLoop,
     HealthState::Restarting,
@@ -27,6 +27,7 @@ const STATES: [HealthState; 14] = [
     HealthState::Paused,
     HealthState::Degraded,
     HealthState::Pending,
+    HealthState::Held,
     HealthState::Updating,
     HealthState::Starting,
     HealthState::Unknown,

@@ -228,6 +228,7 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
     let by = clean(&entry.slot.labels.by);
     let question = entry.slot.labels.sum.strip_prefix(WAITS).map(clean);
     match entry.owner {
+        _ if entry.slot.held_unit().is_some() => (format!("Held by {by}{begun}."), Some("Its first tasks are new, and the others wait. Any operator may decide:".to_owned())),
         OwnerState::Released => {
             (format!("Detached by {by}{begun}."), question.map(|asked| format!("It stopped: {asked}.")))
         }

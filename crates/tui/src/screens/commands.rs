@@ -9,6 +9,7 @@ use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinScope, key_for};
 use pinnace_core::placement_diagnosis::waits_for_placement;
+use pinnace_core::plan::EndedHold;
 use pinnace_core::plan::{
     DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
 };
@@ -28,10 +29,12 @@ use crate::screens::{Destination, Intent, LogSubject, Resolution};
 use crate::wrap::middle;
 
 /// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
-/// opens that change, whose screen has the same key.
+/// opens that change, whose screen has the same key. Only a hold is ended by the plan itself.
 pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope): (GroupKey, Scope)) -> Resolution {
     let cluster = selection.cluster;
-    if let Some(change) = open_change(model, cluster, &group) {
+    let world = &model.clusters[cluster].world;
+    let ends_hold = EndedHold::of(world, &group).is_some_and(|hold| !hold.is_all_of(world, &group, &scope));
+    if let Some(change) = open_change(model, cluster, &group).filter(|_| !ends_hold) {
         return Ok(change);
     }
     if group.kind == GroupKind::Nodes {

@@ -77,6 +77,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId, short: bool) -> ClusterC
             parts.push(format!("{count} {word}"));
         }
     };
+    note(of(HealthState::Held), "held");
     note(of(HealthState::Updating), "updating");
     note(of(HealthState::Starting), "starting");
     note(of(HealthState::Unknown), "not known");

@@ -15,7 +15,7 @@ pub fn state(state: HealthState, ascii: bool) -> &'static str {
         HealthState::CrashLoop | HealthState::Restarting => ("↻", "@"),
         HealthState::Missing => ("∅", "-"),
         HealthState::NodeDown => ("▼", "v"),
-        HealthState::Paused => ("‖", "="),
+        HealthState::Paused | HealthState::HeldLong | HealthState::Held => ("‖", "="),
         HealthState::Degraded => ("▲", "^"),
         HealthState::Pending => ("◔", "~"),
         HealthState::Updating | HealthState::Starting => ("◐", ">"),
@@ -35,8 +35,10 @@ pub(crate) fn state_role(state: HealthState) -> StyleRole {
         | HealthState::Restarting
         | HealthState::Missing
         | HealthState::NodeDown => StyleRole::Failing,
-        HealthState::Paused | HealthState::Degraded | HealthState::Pending => StyleRole::Waiting,
-        HealthState::Updating | HealthState::Starting => StyleRole::Updating,
+        HealthState::Paused | HealthState::Degraded | HealthState::Pending | HealthState::HeldLong => {
+            StyleRole::Waiting
+        }
+        HealthState::Held | HealthState::Updating | HealthState::Starting => StyleRole::Updating,
         HealthState::Unknown => StyleRole::Unknown,
         HealthState::Ok => StyleRole::Ok,
         HealthState::Finished | HealthState::Stopped => StyleRole::Stopped,

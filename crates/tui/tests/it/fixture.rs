@@ -359,6 +359,7 @@ pub fn change(
         pins_before: None,
         pins_after: units.first().map(|unit| format!("[node.{}]\nimage = \"{}\"\n", unit.1, unit.3)),
         accepts: Vec::new(),
+        ends_hold: None,
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),
         extra: serde_json::Map::new(),

@@ -172,6 +172,12 @@ async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
         assert!(operator.writes().is_empty());
     }
     let operator = operator("v0.10.0", "");
+    operator.run(&["redeploy", "postgres-n2-a", "--ack"]).await.exit(0);
+    let other = format!("--pin=n1={}", image(OWN));
+    says(
+        &operator.run(&["plan", "shop", &other, "--via", "control-plane"]).await,
+        "warning control-plane-restarts: n2",
+    );
     operator.wire.swarm.sim.with(|world| world.database("shop").unwrap().state = "modifying");
     says(&operator.run(&["plan", "shop", "--pin", &image(OWN)]).await, "warning control-plane-busy");
     says(&apply(&operator, &["--pin", &image(OWN)]).await.exit(1), "error control-plane-busy");

@@ -44,7 +44,7 @@ struct Stack {
     more: &'static str,
 }
 
-fn nodes_and_registry(nodes: usize) -> String {
+pub(super) fn nodes_and_registry(nodes: usize) -> String {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     text.extend((1..=nodes).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = {}\n", node <= 3)));
     text
@@ -116,7 +116,7 @@ fn updated(operator: &Operator) -> Vec<String> {
     operator.writes().iter().filter_map(Call::service).map(name).collect()
 }
 
-async fn jobs(swarm: &Swarm) -> usize {
+pub(super) async fn jobs(swarm: &Swarm) -> usize {
     let (_, body) = swarm.ask("node-2", http::Method::GET, "/services", &[]).await;
     serde_json::from_str::<Vec<Value>>(&body)
         .unwrap()
@@ -132,21 +132,21 @@ async fn deploy(swarm: &Swarm, member: usize, tag: &str) {
     pass(40).await;
 }
 
-async fn pass(seconds: u64) {
+pub(super) async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-async fn resume(operator: &Operator, group: &str, options: &[&str]) -> Said {
+pub(super) async fn resume(operator: &Operator, group: &str, options: &[&str]) -> Said {
     let change = newest_change(operator, group).await.unwrap();
     operator.run(&[&["resume", change["id"].as_str().unwrap()], options].concat()).await
 }
 
 #[track_caller]
-fn says(said: &Said, text: &str) {
+pub(super) fn says(said: &Said, text: &str) {
     assert!(said.out.contains(text) || said.err.contains(text), "no `{text}` in:\n{}{}", said.out, said.err);
 }
 
 /// Returns how many kills there are for each one that is tried.
-fn stride() -> usize {
+pub(super) fn stride() -> usize {
     if std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all") { 1 } else { 11 }
 }

@@ -237,7 +237,7 @@ async fn a_job_has_no_volume_and_shows_nowhere() {
     for job in made {
         let container = &job["TaskTemplate"]["ContainerSpec"];
         assert!(job["Name"].as_str().unwrap().contains(change["id"].as_str().unwrap()), "{job}");
-        assert!(container["Command"][0] == "python3" && container["Mounts"].is_null(), "{job}");
+        assert!(container["Command"][0].is_string() && container["Mounts"].is_null(), "{job}");
         assert!(
             container["Image"].as_str().unwrap().contains("/patroni:") && job["TaskTemplate"]["Placement"].is_object()
         );
@@ -262,6 +262,48 @@ async fn a_drain_switches_over_first_or_drains_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn scaling_to_none_keeps_the_same_rules() {
+    let swarm = stack(Reach::Exec).led_by(2);
+    swarm.at("node-1").run(&["scale", "db_pg-2=0", "--ack"]).await.exit(0);
+    assert_eq!(harm(&swarm), (1, 0));
+
+    let swarm = stack(Reach::Exec).led_by(2);
+    swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-1", "db_pg-3"].map(String::from)));
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["scale", "db_pg-2=0", "--ack"]).await.exit(1), "error no-replica-streams");
+    says(
+        &operator.run(&["scale", "db_pg-1=0", "db_pg-2=0", "db_pg-3=0", "--ack"]).await.exit(0),
+        "warning writes-stop",
+    );
+    assert_eq!((updated(&operator)[2].as_str(), harm(&swarm)), ("db_pg-2", (0, 0)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_that_meets_a_pause_can_be_continued() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    let pausing = swarm.clone();
+    let first = swarm.behind("node-1", move |call, _| {
+        call.service().into_iter().for_each(|_| pausing.sim.with(|world| world.patroni("db").is_paused = true));
+        Act::Pass
+    });
+    says(&first.run(&["rollback", "db", "--ack"]).await.exit(5), "Patroni is paused");
+    swarm.sim.with(|world| world.patroni("db").is_paused = false);
+    resume(&swarm.at("node-1"), "db", &["--continue"]).await.exit(0);
+    assert_eq!(tags(&swarm), ["1"; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_of_pinnace_is_no_part_of_a_later_deploy() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
+    deploy(&swarm, 3, "no-stream").await;
+    let operator = swarm.at("node-1");
+    operator.run(&["rollback", "db", "--whole-deploy"]).await.exit(0);
+    assert_eq!((updated(&operator), tags(&swarm)), (vec!["db_pg-3".to_owned()], vec!["2".to_owned(); 3]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_drain_says_when_it_takes_the_majority_of_etcd() {
     let more = "[[image]]\nref = 'r.example:5000/etcd:3.5'\n[[service]]\nstack = 'db'\nimage = 'r.example:5000/etcd:3.5'\n\
         each = [{ name = 'db_a', on_node = 'node-3' }, { name = 'db_b', on_node = 'node-4' }, { name = 'db_c', on_node = 'node-4' }]\n";
@@ -270,6 +312,7 @@ async fn a_drain_says_when_it_takes_the_majority_of_etcd() {
         &operator.run(&["node", "drain", "node-4", "--dry-run"]).await,
         "warning etcd-majority: db_a, db_b, db_c: 1 of 3",
     );
+    says(&operator.run(&["scale", "db_a=0", "db_b=0", "--dry-run"]).await, "warning etcd-majority");
     assert!(!operator.run(&["node", "drain", "node-3", "--dry-run"]).await.out.contains("etcd-majority"));
 }
 

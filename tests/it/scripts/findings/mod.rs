@@ -267,6 +267,8 @@ fn no_finding_is_left_out() {
         Code::NewCombination,
         Code::DatabaseMounts,
         Code::SameDeploy,
+        Code::NoCanary,
+        Code::NoProbe,
         Code::MemberOrder,
         Code::ClusterNotWhole,
         Code::NoReplicaStreams,
@@ -278,6 +280,7 @@ fn no_finding_is_left_out() {
         Code::ControlPlaneBusy,
         Code::ControlPlaneRefuses,
         Code::SpecFromFile,
+        Code::ControlPlaneRestarts,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

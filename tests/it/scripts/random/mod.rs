@@ -141,6 +141,7 @@ impl Someone {
             return "cannot read".into();
         };
         let options = ExecuteOptions {
+            probe_image: String::new(),
             mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },
             settle: Duration::ZERO,
             stuck: Duration::from_secs(10),

@@ -48,7 +48,7 @@ pub(super) fn meddle(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Valu
     });
 }
 
-fn fault(swarm: &Swarm, fault: Fault) {
+pub(super) fn fault(swarm: &Swarm, fault: Fault) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 

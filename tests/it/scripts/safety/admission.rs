@@ -215,7 +215,13 @@ pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOu
     let admitted = admitted(Request::Apply { draft, freshness: &Freshness::UpToDate });
     let start = ExecutionStart::prepare(cluster, admitted, new_change(), |_| false).await.unwrap();
     let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
-    let options = ExecuteOptions { mode, settle: Duration::ZERO, stuck: Duration::from_secs(60), by: "ann".into() };
+    let options = ExecuteOptions {
+        probe_image: String::new(),
+        mode,
+        settle: Duration::ZERO,
+        stuck: Duration::from_secs(60),
+        by: "ann".into(),
+    };
     let ((_orders, orders), (events, _told)) = (mpsc::unbounded_channel(), mpsc::unbounded_channel());
     execute(cluster.clone(), start, options, ChangeChannels { orders, events }).await
 }

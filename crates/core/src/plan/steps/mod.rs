@@ -314,9 +314,10 @@ impl Step {
         }
     }
 
-    /// Returns the word for who else takes part in the step; an older program must not take it alone.
+    /// Returns the word for who or what else takes part in the step; an older program must not take it without them.
     pub(super) fn party(&self) -> Option<&'static str> {
-        self.via.as_ref().map(|_| "control-plane").or_else(|| self.members.first().map(|_| "patroni"))
+        let careful = || self.image()?.care.binding().map(|_| "careful");
+        self.via.as_ref().map(|_| "control-plane").or_else(|| self.members.first().map(|_| "patroni")).or_else(careful)
     }
 
     /// Returns the rule for the member of a Patroni cluster that the step restarts.
@@ -335,9 +336,13 @@ impl Step {
             let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
             format!("switch the primary over from {}; writes pause for seconds", name.unwrap_or_default())
         };
+        let care = self
+            .image()
+            .filter(|_| self.action.is_active())
+            .and_then(|image| image.care.describe(self.effect.restarts));
         let request = self.via.iter().filter(|_| before.is_none_or(|before| before.via != self.via));
         let switchovers = self.members.iter().filter(|rule| rule.switches_over && self.action.is_active());
-        switchovers.map(switchover).chain(request.flat_map(|request| request.describe())).collect()
+        switchovers.map(switchover).chain(request.flat_map(|request| request.describe())).chain(care).collect()
     }
 
     /// Returns the command that does the same without pinnace.

@@ -19,6 +19,10 @@ pub enum HealthState {
     Degraded,
     /// Tasks are pending: wanted, but not running yet.
     Pending,
+    /// A canary has been held for an hour.
+    HeldLong,
+    /// Some tasks are new, and the others wait for a decision.
+    Held,
     /// A rollout is in progress.
     Updating,
     /// Tasks that were asked for just now do not run yet.
@@ -45,6 +49,7 @@ impl HealthState {
             Self::Paused => "paused",
             Self::Degraded => "degraded",
             Self::Pending => "pending",
+            Self::HeldLong | Self::Held => "held",
             Self::Updating => "updating",
             Self::Starting => "starting",
             Self::Unknown => "unknown",
@@ -59,7 +64,13 @@ impl HealthState {
         self.is_loop()
             || matches!(
                 self,
-                Self::Failing | Self::Missing | Self::NodeDown | Self::Paused | Self::Degraded | Self::Pending
+                Self::Failing
+                    | Self::Missing
+                    | Self::NodeDown
+                    | Self::Paused
+                    | Self::Degraded
+                    | Self::Pending
+                    | Self::HeldLong
             )
     }
 

@@ -1,9 +1,11 @@
 //! The driver of a step that gives a service an image, or an earlier revision.
 
 use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 
 use super::Turn;
-use super::service::{self, Aim, Reading, ServiceMemory};
+use super::probe::CONTROLS;
+use super::service::{self, Aim, Gates, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
 use crate::cluster::Cluster;
@@ -12,13 +14,13 @@ use crate::docker::{PacedUpdate, SourceSpec};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::OTHER_REVISION;
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, overtaken};
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, Verdict, overtaken};
 use pinnace_core::check::{planned_update, refusal};
 use pinnace_core::finding::Severity;
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_image};
+use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_canary, assess_image};
 use pinnace_core::plan::{Pace, PaceChoice, PaceMeans};
 use pinnace_core::problem::Problem;
 use pinnace_core::registry::LookupError;
@@ -101,12 +103,16 @@ impl SpecEditor for ImageStep {
         now: &ServiceRevision,
         prepared: &Preparation,
     ) -> Result<Option<PacedUpdate>, Problem> {
+        let refused = |why| Problem::new(format!("not started: {why}"), "plan again");
+        if let Some(canary) = self.care.canary.filter(|_| turn.direction == Direction::Forward) {
+            return now.held(self, canary.tasks).map(Some).map_err(refused);
+        }
         // On the way back, the previous spec has the credentials from before the step.
         let back =
             || Some(Pace { by: PaceMeans::EngineRollback, ..Pace::of(&now.own_service(), PaceChoice::default())? });
         let pace = if turn.direction == Direction::Forward { self.pace } else { back() };
         let update = now.update(self, turn.direction, prepared.source.as_ref(), pace, &run.policies);
-        update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))
+        update.map(Some).map_err(refused)
     }
 
     fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ServiceMemory {
@@ -119,7 +125,7 @@ impl SpecEditor for ImageStep {
         watch: &mut Watch<'_>,
         memory: &mut ServiceMemory,
     ) -> Option<WatchEnd> {
-        let Turn { step, direction, .. } = watch.turn;
+        let Turn { at, step, direction } = watch.turn;
         let mut seen = match Reading::take(run, watch, &self.service).await {
             Ok(seen) => seen,
             Err(end) => return end,
@@ -127,24 +133,37 @@ impl SpecEditor for ImageStep {
         if seen.revision.fields(watch.turn) == EditedFieldsState::Target {
             seen.revision.service.view_rollback_as_update();
         }
-        let aim = Aim { image: self.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
-        let mut gate = std::mem::take(&mut memory.gate);
-        let look = memory.take_in(watch, &seen, aim);
-        let starts = |task: &Task| {
-            task.desired == TaskState::Running && matches!(task.state, TaskState::Starting | TaskState::Running)
-        };
-        let has_started = look.tasks.iter().any(|task| starts(task) && look.is_fresh(task));
-        let verdict = run.hold_at_gate(watch, &mut gate, assess_image(&look), has_started).await;
-        service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
-        if let Some(problem) = gate.failure {
-            return Some(WatchEnd::Failed(problem));
+        let canary = self.care.canary.filter(|_| direction == Direction::Forward);
+        if canary.is_some()
+            && let Err(end) = run.align_hold(watch.turn, &seen.revision).await
+        {
+            return end;
         }
-        memory.gate = gate;
+        let canary = canary.filter(|_| run.progress.hold(at).stands());
+        let verdict = match judge(self, run, watch, memory, &seen).await {
+            Ok(verdict) => verdict,
+            Err(problem) => return Some(WatchEnd::Failed(problem)),
+        };
+        let Gates { hold, probe, .. } = &mut memory.gates;
+        if let Some(canary) = canary
+            && let ControlFlow::Break(end) = run.keep_hold(watch, (self, canary), &seen, (hold, probe), &verdict).await
+        {
+            return end;
+        }
         let end = memory.follow(run, watch, &seen, verdict).await?;
         let had_tasks = direction == Direction::Forward && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
             let why = "another client set 0 replicas: it is not known whether the new image runs well";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
+        }
+        // A member's gate has said what it proved.
+        if matches!(end, WatchEnd::Converged) && had_tasks && step.member_rule().is_none_or(|rule| rule.is_blind) {
+            let ran = |task: &&Task| watch.up.value.contains(&task.id) && task.state == TaskState::Running;
+            let text = match seen.tasks.iter().filter(ran).count() {
+                0 => "its tasks ran to their end".to_owned(),
+                tasks => self.care.checked(tasks, watch.settle, memory.gates.probe.passes()),
+            };
+            run.emit(ChangeEventKind::Checked { unit: at, text });
         }
         Some(end)
     }
@@ -152,6 +171,33 @@ impl SpecEditor for ImageStep {
     async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ServiceMemory, problem: Problem) -> Problem {
         memory.explain(&run.cluster, self.toward(turn.direction), problem).await
     }
+}
+
+/// Judges a reading by the tasks, a member's gate and the probe, and shows it; `Err` holds why one of the latter failed.
+async fn judge(
+    step: &ImageStep,
+    run: &mut ChangeRun,
+    watch: &mut Watch<'_>,
+    memory: &mut ServiceMemory,
+    seen: &Reading,
+) -> Result<Verdict, Problem> {
+    let Turn { at, direction, .. } = watch.turn;
+    let aim = Aim { image: step.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
+    let mut gates = std::mem::take(&mut memory.gates);
+    let look = memory.take_in(watch, seen, aim);
+    let canary = step.care.canary.filter(|_| direction == Direction::Forward && run.progress.hold(at).stands());
+    let verdict = canary.map_or_else(|| assess_image(&look), |canary| assess_canary(&look, canary.tasks));
+    let is_in = |task: &Task, states: &[TaskState]| task.desired == TaskState::Running && states.contains(&task.state);
+    let has_started =
+        look.tasks.iter().any(|task| is_in(task, &[TaskState::Starting, TaskState::Running]) && look.is_fresh(task));
+    let verdict = run.hold_at_gate(watch, &mut gates.member, verdict, has_started).await;
+    let old = look.tasks.iter().filter(|task| is_in(task, &[TaskState::Running]) && !look.is_fresh(task));
+    let verdict =
+        run.ask_probe(watch, &mut gates.probe, verdict, old.take(CONTROLS).map(|task| task.id.clone()).collect()).await;
+    service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
+    let failure = gates.member.failure.take().or(gates.probe.failure.take());
+    memory.gates = gates;
+    failure.map_or(Ok(verdict), Err)
 }
 
 /// Reads the copy of the revision that a step restores.

@@ -61,11 +61,7 @@ impl ChangeRun {
         at: usize,
         rule: &MemberRule,
     ) -> Result<Result<(Survey, PatroniCluster), String>, LeaseLost> {
-        let name = self.patroni(at, rule).job.name;
-        if self.job.as_ref() != Some(&name) {
-            self.job = Some(name.clone());
-            self.write(move |labels| labels.announce_job(&name)).await?;
-        }
+        self.announce_job(self.patroni(at, rule).job.name).await?;
         self.keeper.fresh().await?;
         let survey = self.patroni(at, rule).survey(Effort::Ask).await.map_err(|fault| fault.why());
         Ok(survey.and_then(|survey| {
@@ -89,7 +85,7 @@ impl ChangeRun {
     fn situation(&self, turn: Turn<'_>, rule: &MemberRule) -> Situation {
         let is_forward = turn.direction == Direction::Forward;
         let goes_back = !is_forward || self.record.plan.is_rollback();
-        let mut now = Situation { goes_back, is_drain: turn.step.node().is_some(), ..Situation::default() };
+        let mut now = Situation { goes_back, is_drain: turn.step.image().is_none(), ..Situation::default() };
         for (at, service) in self.peers(rule) {
             match (self.state_of(at), is_forward) {
                 (StepState::Untouched | StepState::Updating | StepState::RollingBack, true) => {
@@ -113,8 +109,19 @@ impl ChangeRun {
         for rule in turn.step.members.iter().filter(|_| stops) {
             let cleared = self.clear_member(turn, rule).await?;
             self.waits(turn.at, "");
-            if !matches!(cleared, Clearance::Clear) {
-                return Ok(cleared);
+            match cleared {
+                Clearance::Clear => {}
+                // A rollback is not over because of that: the step stays to be taken.
+                Clearance::Refused(Problem { why, hint })
+                    if self.record.plan.is_rollback() && turn.direction == Direction::Forward =>
+                {
+                    self.stop_for(
+                        turn.at,
+                        &format!("{why}; {hint}. To continue tries again, and to keep ends this change"),
+                    );
+                    return Ok(Clearance::Later);
+                }
+                other => return Ok(other),
             }
         }
         Ok(Clearance::Clear)
@@ -314,9 +321,17 @@ impl ChangeRun {
         Verdict::Failed { why: memory.failure.insert(problem).why.clone() }
     }
 
+    /// Names a job in the slot, unless that has it already.
+    pub(super) async fn announce_job(&mut self, name: String) -> Result<(), LeaseLost> {
+        if self.job.replace(name.clone()).is_some_and(|known| known == name) {
+            return Ok(());
+        }
+        self.write(move |labels| labels.announce_job(&name)).await
+    }
+
     /// Removes the jobs of the change. After a takeover, a switchover that was announced gets the time to take effect.
     pub(in crate::execute) async fn clear_helpers(&mut self, has_switchover: bool) -> Result<(), LeaseLost> {
-        if self.record.plan.steps.iter().all(|step| step.members.is_empty()) {
+        if self.job.is_none() {
             return Ok(());
         }
         let docker = self.cluster.docker.clone();

@@ -1,10 +1,13 @@
 //! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
 
+mod canary;
 mod delegate;
 mod image;
 mod members;
 mod node;
 mod policies;
+mod probe;
+mod pull;
 mod scale;
 mod service;
 mod spec_edit;
@@ -71,6 +74,9 @@ impl Driver for UnknownStep {
 impl ChangeRun {
     /// Takes a step, or takes it back.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
+        if direction == Direction::Forward && self.state_of(at) == StepState::Untouched && !self.pull_first().await? {
+            return Ok(());
+        }
         let at = self.instead.take().unwrap_or(at);
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
         let mut together = self.together(&step, direction);

@@ -1,4 +1,4 @@
-//! The restoring of update policies that stood in for a service's own during a rollback.
+//! The restoring of update policies that stood in for a service's own during a rollback or a canary.
 //!
 //! The slot names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
 //! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
@@ -8,6 +8,7 @@ use super::spec_edit::{self, RETRY, TRIES};
 use crate::docker::ServiceRevision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
+use pinnace_core::journal::HELD;
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::ImageStep;
 use pinnace_core::swarm::{Task, TaskState, UpdateState};
@@ -34,7 +35,26 @@ impl ChangeRun {
     pub(in crate::execute) async fn restore_all_policies(&mut self) -> Result<Option<String>, LeaseLost> {
         let mut obstacle = None;
         for (at, step) in self.paced_steps() {
-            let is_answered = self.is_kept_by_order || self.progress.passed.contains(&at);
+            // Only its release lets the tasks behind a canary follow; those of another client's deploy must.
+            let (state, stands) = (self.state_of(at), self.progress.hold(at).stands());
+            let has_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
+            if has_hold
+                && !self.progress.hold(at).is_released()
+                && matches!(state, StepState::Updating | StepState::Failed)
+                && spec_edit::read(&step, self, &mut 0).await?.is_some_and(|now| now.service.is_held())
+            {
+                let name = &self.record.plan.steps[at].name;
+                let is_open = stands && state == StepState::Updating;
+                obstacle = Some(if is_open {
+                    format!("{name}{HELD}")
+                } else {
+                    format!("{name} is still held: only a rollback ends that")
+                });
+                continue;
+            }
+            let is_answered = self.is_kept_by_order
+                || self.progress.passed.contains(&at)
+                || (has_hold && state == StepState::Superseded);
             let harm = if is_answered { None } else { self.harm_of_restoring(at, &step).await? };
             match harm {
                 Some(harm) => {
@@ -76,8 +96,10 @@ impl ChangeRun {
         let mut tries = 0;
         while let Some(now) = spec_edit::read(step, self, &mut tries).await? {
             // Another write would continue a rollout that the first one has resumed.
+            let had_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
             let is_quiet =
-                matches!(now.service.update.as_ref().map(|update| &update.state), None | Some(UpdateState::Completed));
+                matches!(now.service.update.as_ref().map(|update| &update.state), None | Some(UpdateState::Completed))
+                    || (had_hold && !now.service.is_rollout_paused());
             let has_arrived = self.paced_steps().iter().any(|(at, paced)| {
                 paced.service == step.service && matches!(self.state_of(*at), StepState::Done | StepState::RolledBack)
             });

@@ -124,7 +124,7 @@ pub(super) struct Reading {
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
     /// Its time, by the boot clock.
-    now: Duration,
+    pub now: Duration,
 }
 
 impl Reading {
@@ -186,6 +186,14 @@ pub(super) struct Aim<'a> {
     pub since: Option<Time>,
 }
 
+/// What the further checks of a step about an image remember.
+#[derive(Default)]
+pub(super) struct Gates {
+    pub member: GateMemory,
+    pub probe: super::probe::ProbeMemory,
+    pub hold: super::canary::HoldMemory,
+}
+
 /// What the watch over a service remembers.
 #[derive(Default)]
 pub(super) struct ServiceMemory {
@@ -199,7 +207,7 @@ pub(super) struct ServiceMemory {
     continued: u32,
     /// The most tasks that counted as up because they had completed.
     completed: usize,
-    pub gate: GateMemory,
+    pub gates: Gates,
 }
 
 impl ServiceMemory {
@@ -312,21 +320,25 @@ impl ServiceMemory {
         }
     }
 
-    /// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
     pub(super) async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
-        let (Some((_, host)), Ok(image), true) = (&self.first, ImageRef::parse(image), is_about_image(&problem.why))
-        else {
-            return problem;
-        };
-        let ours = look_up(cluster, &image).await;
-        let bare = match &ours {
-            Fact::Known { .. } => {
-                tokio::time::timeout(PATIENCE, cluster.without_credentials(&image)).await.unwrap_or_default()
-            }
-            _ => Fact::Unknown,
-        };
-        cause(&image, &ImageLookups { ours, bare }, host).map(|cause| cause.causing(&problem.why)).unwrap_or(problem)
+        match &self.first {
+            Some((_, host)) => explain_pull(cluster, image, host, problem).await,
+            None => problem,
+        }
     }
+}
+
+/// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
+pub(super) async fn explain_pull(cluster: &Cluster, image: &str, host: &AssignedNode, problem: Problem) -> Problem {
+    let (Ok(image), true) = (ImageRef::parse(image), is_about_image(&problem.why)) else { return problem };
+    let ours = look_up(cluster, &image).await;
+    let bare = match &ours {
+        Fact::Known { .. } => {
+            tokio::time::timeout(PATIENCE, cluster.without_credentials(&image)).await.unwrap_or_default()
+        }
+        _ => Fact::Unknown,
+    };
+    cause(&image, &ImageLookups { ours, bare }, host).map(|cause| cause.causing(&problem.why)).unwrap_or(problem)
 }
 
 /// Reports the tasks of a service: those that should run first, then the newest. `is_target` says which the step leads to.

@@ -23,6 +23,10 @@ pub enum Behaviour {
     HealthyAfter(Nanos),
     /// Runs and is healthy, and as a replica of Patroni never streams.
     NoStream,
+    /// Runs and is healthy, and answers a probe with this status; with 0, not at all.
+    Answers(u16),
+    /// Cannot be pulled: its registry lacks a layer.
+    NoLayer,
     /// Ignores the stop signal; only SIGKILL stops it.
     Stubborn,
     /// Runs and logs a line at the given interval.
@@ -36,7 +40,7 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `no-stream`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
+    /// `healthy-after:SECONDS`, `no-stream`, `answers:STATUS`, `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;
@@ -53,6 +57,8 @@ impl Behaviour {
             "unhealthy" => Self::Unhealthy,
             "healthy-after" => Self::HealthyAfter(nanos(number()??)?),
             "no-stream" => Self::NoStream,
+            "no-layer" => Self::NoLayer,
+            "answers" => Self::Answers(text.split_once(':')?.1.parse().ok()?),
             "stubborn" => Self::Stubborn,
             "chatty" => Self::Chatty(nanos(number().flatten().unwrap_or(1.0))?),
             "long-lines" => Self::LongLines(text.split_once(':')?.1.parse().ok()?),

@@ -85,9 +85,10 @@ impl ChangeScreenState {
         let risks_data = || seen.plan.is_some_and(|plan| !seen.progress.with_changed_data(plan).is_empty());
         let is_asked = seen.is_left_open()
             || match order {
-                OperatorCommand::Continue => {
-                    !matches!(seen.progress.asking, Some(Question::StepPause | Question::Stopped))
-                }
+                OperatorCommand::Continue => !matches!(
+                    seen.progress.asking,
+                    Some(Question::StepPause | Question::Stopped | Question::Held { .. })
+                ),
                 OperatorCommand::RollBack => seen.is_rollback() || risks_data(),
                 _ => false,
             };
@@ -142,6 +143,27 @@ impl ShownChange<'_> {
             .or_else(|| at(&|state| matches!(state, StepState::Failed | StepState::Superseded)))
             .or_else(|| self.progress.steps.iter().position(|unit| !unit.phases.is_empty() && unit.ended.is_none()))
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
+    }
+
+    /// Returns the step whose tasks the engine replaces now, whatever the change is told.
+    pub(crate) fn unstoppable(&self) -> Option<&Step> {
+        let is_rolling = |(at, step): &(usize, &Step)| {
+            let Some((progress, image)) = self.progress.steps.get(*at).zip(step.image()) else { return false };
+            progress.state == StepState::Updating
+                && step.effect.restarts > 1
+                && (image.care.canary.is_none() || progress.hold.is_released())
+        };
+        self.plan?.active().find(is_rolling).map(|(_, step)| step)
+    }
+
+    /// Returns whether a stop keeps anything from happening, or has been ordered: the key then detaches.
+    fn has_brake(&self) -> bool {
+        let is_left = |(at, _): (usize, &Step)| {
+            self.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
+        };
+        !matches!(self.stage, Some(ChangeStage::Running { stop: StopRequest::No, .. }))
+            || self.progress.held().is_some()
+            || self.plan.is_some_and(|plan| plan.active().any(is_left))
     }
 
     /// Returns whether the change has a step that only a newer pinnace knows.
@@ -202,6 +224,7 @@ fn returns(plan: &Plan) -> bool {
 pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> bool {
     match order {
         _ if shown.is_newer() => false,
+        OperatorCommand::KeepAsIs if shown.progress.held().is_some() && shown.edited.is_empty() => false,
         OperatorCommand::Continue => !describe(order, shown).contains("end the change"),
         OperatorCommand::RollBack => {
             !shown.plan.is_some_and(Plan::is_irreversible) && !describe(order, shown).contains("end the change")
@@ -330,10 +353,13 @@ impl Screen for ChangeScreenState {
 
     fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
         let stage = || shown(model, self).and_then(|seen| seen.stage);
+        let is_held = || shown(model, self).is_some_and(|seen| seen.progress.held().is_some());
         let label = match action {
             Action::Stop if matches!(stage(), Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. })) => {
                 "detach now"
             }
+            Action::ContinuePastFailure if is_held() => "release the rest",
+            Action::Rollback if is_held() => "take canary back",
             Action::Rollback if shown(model, self).is_some_and(|seen| seen.returns()) => "undo rollback",
             Action::Rollback if check_order(model, self, OperatorCommand::Stop).is_ok() => "roll back now",
             Action::Copy => "copy id",
@@ -358,7 +384,8 @@ impl Screen for ChangeScreenState {
                 is_possible && self.offers(model, OperatorCommand::Continue)
             }
             Action::ResumeKeep => is_possible && self.offers(model, OperatorCommand::KeepAsIs),
-            Action::Stop | Action::NextTrouble => is_possible,
+            Action::Stop => is_possible && shown(model, self).is_some_and(|seen| seen.has_brake()),
+            Action::NextTrouble => is_possible,
             _ => true,
         };
         if is_shown { FooterPlace::Usual } else { FooterPlace::Hidden }

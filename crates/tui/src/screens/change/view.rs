@@ -185,6 +185,13 @@ impl<'a> ChangeView<'a> {
             let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Stop);
             let again = key.map(|key| format!("; press {key} again to detach at once")).unwrap_or_default();
             let text = format!("The change stops after the current unit{again}.");
+            if let Some(step) = self.seen.unstoppable() {
+                let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
+                let back = key.map(|key| format!(" {key} rolls it back now.")).unwrap_or_default();
+                let text =
+                    format!("The engine cannot stop within {}: it replaces all its tasks.{back}", step.short_name());
+                self.say(StyleRole::Warning, &text, &mut lines);
+            }
             self.say(StyleRole::Waiting, &text, &mut lines);
         }
         if !progress.trouble.is_empty() {
@@ -245,6 +252,9 @@ impl<'a> ChangeView<'a> {
             Question::Stuck { unit: at } => {
                 format!("{} neither fails nor progresses. pinnace keeps watching it.", unit(at))
             }
+            Question::Held { unit: at } => {
+                format!("{} is held: its first tasks are new, and the others wait.", unit(at))
+            }
             Question::RollbackFailed => "The rollback of at least one service failed.".to_owned(),
             Question::Stopped => "Stopped. Choose how to proceed.".to_owned(),
             Question::StepPause => {
@@ -264,7 +274,7 @@ impl<'a> ChangeView<'a> {
                 said(unit).and_then(|unit| unit.failure.clone())
             }
             Question::Stuck { unit } => said(unit).map(|unit| Problem::new(&unit.waits, stuck(&unit.waits))),
-            Question::RollbackFailed | Question::Stopped | Question::StepPause => None,
+            Question::RollbackFailed | Question::Stopped | Question::StepPause | Question::Held { .. } => None,
         };
         let edited = match question {
             Question::Failed { unit } => self.seen.edited.get(unit),

@@ -209,6 +209,13 @@ impl PlanState {
         self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
     }
 
+    fn pulls_first(&self) -> bool {
+        self.options
+            .care
+            .pull_first
+            .unwrap_or_else(|| self.shown.plan.image_updates().any(|placed| placed.image.care.pull.is_some()))
+    }
+
     fn needs_pauses(&self) -> bool {
         self.shown.plan.findings.iter().any(|finding| finding.is(Code::RolesUnknown))
     }
@@ -322,6 +329,8 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Override,
     Action::Newest,
     Action::Via,
+    Action::Canary,
+    Action::PullFirst,
     Action::WholeDeploy,
     Action::AllAtOnce,
     Action::Values,
@@ -433,6 +442,8 @@ impl Screen for PlanState {
             | Action::Override
             | Action::Newest
             | Action::Via
+            | Action::Canary
+            | Action::PullFirst
             | Action::WholeDeploy
             | Action::AllAtOnce => {
                 choose(model, self, action);
@@ -470,6 +481,8 @@ impl Screen for PlanState {
             Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
             Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
             Action::Via if self.is_delegated() => "direct",
+            Action::Canary if self.options.care.canary.is_some() => "no canary",
+            Action::PullFirst if self.pulls_first() => "no pull first",
             Action::StepMode if self.stepping == PauseMode::On => "no pauses",
             Action::Acknowledge if self.warnings == AcknowledgementState::Given => "withdraw acknowledgement",
             Action::StartFirst if self.options.replacing == UpdateOrderOption::StartFirst => "own order",
@@ -497,7 +510,18 @@ impl Screen for PlanState {
             (_, true) if WAYS_OUT.contains(&action) && is_idle() && !matches!(self.goal, Goal::Scale { .. }) => {
                 FooterPlace::Leading(WAYS_OUT)
             }
-            (Action::Via, false) => FooterPlace::Hidden,
+            (
+                Action::Via
+                | Action::Canary
+                | Action::PullFirst
+                | Action::StepMode
+                | Action::Credentials
+                | Action::StartFirst
+                | Action::Newest
+                | Action::MoveUnitDown
+                | Action::MoveUnitUp,
+                false,
+            ) => FooterPlace::Hidden,
             // No file describes nodes.
             (Action::CopyFix, false) if self.goal.group().kind == GroupKind::Nodes => FooterPlace::Hidden,
             _ => FooterPlace::Usual,
@@ -579,6 +603,7 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let sending = if sends { CredentialPolicy::Stored } else { CredentialPolicy::Operator };
     let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
     let replacing = if plan.options.replacing == order { UpdateOrderOption::AsItIs } else { order };
+    let (pulls, canary) = (plan.pulls_first(), plan.options.care.canary.xor(Some(1)));
     let guess = plan.next_guess().map(str::to_owned);
     let RollbackOptions { whole_deploy, all_at_once, .. } = plan.options.rollback;
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
@@ -590,6 +615,8 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
             (Action::Via, _) => {
                 plan.options.via = Some(if plan.is_delegated() { Via::Direct } else { Via::ControlPlane })
             }
+            (Action::Canary, _) => plan.options.care.canary = canary,
+            (Action::PullFirst, _) => plan.options.care.pull_first = Some(!pulls),
             (Action::WholeDeploy, _) => plan.options.rollback.whole_deploy = !whole_deploy,
             (Action::AllAtOnce, _) => plan.options.rollback.all_at_once = !all_at_once,
             (Action::Override, _) if guess.is_none() => plan.options.allow.clear(),

@@ -1,7 +1,10 @@
 //! Whether the plan on the screen can be applied now, and which of its other actions are possible.
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
-use pinnace_core::plan::{Goal, Plan, PlanKind, StepAction, needs_stop_first};
+use pinnace_core::image::ImageRef;
+use pinnace_core::plan::{
+    Goal, Plan, PlanKind, StepAction, UpdateOrderOption, forbids_canary, forbids_start_first, needs_stop_first,
+};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::world::ConnectionState;
@@ -111,6 +114,13 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         {
             Err(Unavailable::NothingPlanned)
         }
+        Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
+            let mut reasons = screen.each().map(|one| is_useless(model, one, action));
+            reasons
+                .try_fold(None, |first: Option<String>, why| Some(first.or(Some(why?))))
+                .flatten()
+                .map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
+        }
         Action::MoveUnitDown | Action::MoveUnitUp if plan.kind == PlanKind::Nodes => {
             Err(Unavailable::Obstacle("the order of a plan for nodes is fixed".to_owned()))
         }
@@ -129,6 +139,46 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         }
         _ => Ok(()),
     }
+}
+
+/// Returns why an option can do nothing for a plan; one that is on can always be turned off.
+fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<String> {
+    let (one, plan, options) = (&model.clusters[screen.cluster], &screen.shown.plan, &screen.options);
+    let mut steps =
+        plan.image_updates().filter_map(|placed| Some((placed, one.world.services.get(&placed.image.service)?)));
+    let why = match action {
+        Action::Canary if options.care.canary.is_none() => {
+            let all: Option<Vec<String>> =
+                steps.map(|(placed, service)| forbids_canary(placed.step, service, 1)).collect();
+            return Some(format!("no canary: {}", all?.first().map_or("no image changes", String::as_str)));
+        }
+        Action::PullFirst if plan.kind == PlanKind::Rollback => "a rollback never waits for a pull",
+        Action::PullFirst
+            if options.care.pull_first.is_none() && steps.all(|(placed, _)| placed.image.keeps_image()) =>
+        {
+            "no image changes"
+        }
+        Action::StepMode if plan.active().count() == 1 => {
+            "it pauses between services, and this plan has one: the engine cannot pause within it"
+        }
+        Action::Credentials | Action::StartFirst if screen.is_delegated() => "the control plane writes the specs",
+        Action::StartFirst
+            if options.replacing != UpdateOrderOption::StartFirst
+                && steps.all(|(_, service)| service.policy.start_first || forbids_start_first(service).is_some()) =>
+        {
+            "each service is start-first already, or its tasks could clash"
+        }
+        Action::Credentials
+            if steps.all(|(placed, _)| {
+                ImageRef::parse(&placed.image.to.image)
+                    .is_ok_and(|image| one.facts.login(&image.host).known() == Some(&false))
+            }) =>
+        {
+            "you have no login for these images"
+        }
+        _ => return None,
+    };
+    Some(why.to_owned())
 }
 
 /// Returns whether a plan replaces tasks of a service that needs the order stop-first.

@@ -43,6 +43,19 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
     }
 }
 
+/// Judges the first tasks of a held rollout, by what they run alone: the engine's state is `updating`, or gone after a fence.
+pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Verdict {
+    let up = look.up().len() as u64;
+    let wanted = look.wanted().map_or(tasks, |wanted| wanted.min(tasks));
+    match look.failure() {
+        _ if look.spot != EditedFieldsState::Target || !look.service.is_held() => assess_image(look),
+        Some(task) => Verdict::Failed { why: look.describe(task) },
+        None if look.has_task_coming() => look.missing(up, wanted.max(up + 1)),
+        None if up < wanted => waiting(&format!("{up} of {wanted} first tasks run"), false),
+        None => Verdict::Converged,
+    }
+}
+
 /// Judges a step whose spec is the target: by its tasks, and by the engine's update state where that
 /// reports a stop.
 fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {

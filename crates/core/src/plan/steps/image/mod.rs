@@ -1,7 +1,8 @@
 //! The step that gives a service an image: an update, a rollback or a redeploy.
 
+pub mod care;
 pub mod judge;
-mod notes;
+pub(crate) mod notes;
 mod other_causes;
 pub mod pace;
 pub(super) mod planning;
@@ -53,6 +54,7 @@ pub struct ImageStep {
     pub parts: Option<Box<StepParts>>,
     /// The pace of a rollback; `None` if the step goes by the service's update policy.
     pub pace: Option<Pace>,
+    pub care: Box<care::Care>,
 }
 
 /// The source of the registry credentials for an update.
@@ -86,6 +88,7 @@ impl ImageStep {
             changes_data: false,
             parts: None,
             pace: None,
+            care: Box::default(),
         }
     }
 
@@ -106,7 +109,8 @@ impl ImageStep {
 
     /// Returns whether the step may write a field besides its edits; `goes_back` is set if it may have been taken back.
     pub(crate) fn may_write(&self, path: &str, goes_back: bool) -> bool {
-        let is_paced = goes_back || self.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy);
+        let is_paced =
+            goes_back || self.care.canary.is_some() || self.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy);
         let restores =
             |parts: &StepParts| path.starts_with(TEMPLATE) || parts.others(true).any(|part| part.key.path == path);
         (path == UPDATE_POLICY && is_paced)

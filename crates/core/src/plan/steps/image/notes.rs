@@ -254,7 +254,7 @@ impl Planner<'_> {
 }
 
 /// Describes what the engine does on a failure, and when that is dangerous. Of the tasks, so many restart.
-fn policy_note(service: &Service, restarts: u64) -> Option<String> {
+pub(crate) fn policy_note(service: &Service, restarts: u64) -> Option<String> {
     let policy = &service.policy;
     let count = match service.mode {
         ServiceMode::Replicated(0) | ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => return None,

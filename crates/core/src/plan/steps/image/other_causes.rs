@@ -53,6 +53,10 @@ fn about_step(world: &World, service: &Service, step: &Step, is_rollback: bool) 
         // Its write replaces no task, but it overwrites the previous spec all the same.
         return other_edit(world, service, Some("this plan does not undo that")).filter(|_| can_undo(world, service));
     };
+    // Its task runs, and that proves nothing.
+    if world.state(&service.id) == HealthState::Degraded && is_rollback {
+        return None;
+    }
     if image.restore().is_some() {
         return not_the_image(world, service, "its present revision").or_else(|| ran_since(world, service, image));
     }

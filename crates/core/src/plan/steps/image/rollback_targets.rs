@@ -17,6 +17,7 @@ use crate::plan::planner::Planner;
 use crate::plan::{ImageStep, Restore, Scope};
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
+use crate::swarm::HealthState;
 use crate::swarm::{GroupKind, Service, member_of};
 
 /// The time within which the updates of healthy services count as the last one of their group.
@@ -41,8 +42,14 @@ impl Planner<'_> {
         }
         let (world, services) = (self.world, self.in_scope(scope));
         let is_alone = services.len() == 1;
-        let fails =
-            |service: &&Service| if is_alone { world.is_unsettled(service) } else { has_own_trouble(world, service) };
+        // A member that does not come up counts as being updated for a while.
+        let is_broken = |service: &Service| {
+            world.state(&service.id) == HealthState::Updating
+                && world.membership(service).is_some_and(|member| member.trouble.is_some())
+        };
+        let fails = |service: &&Service| {
+            if is_alone { world.is_unsettled(service) } else { has_own_trouble(world, service) || is_broken(service) }
+        };
         let (mut ways, mut without) = (Targets::new(), Vec::new());
         for service in services.iter().filter(fails) {
             match self.search(service) {
@@ -122,7 +129,8 @@ impl Planner<'_> {
             Ok(Some(TargetSearch::Found(way))) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
                 return Some(*way);
             }
-            Ok(Some(TargetSearch::AlreadyRolledBack(_))) => return None,
+            // It has what a change gave it, and the others do not fail for that change.
+            Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
             Ok(_) => {}
             Err(change) => drop(self.wants.insert(FactQuery::Record(change))),
         }

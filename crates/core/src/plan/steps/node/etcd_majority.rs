@@ -1,9 +1,8 @@
-//! The warning about a drain that takes the majority of an etcd whose members are services.
+//! The warning about a plan that takes the majority of an etcd whose members are services.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::id::NodeId;
 use crate::name_list::join_names;
 use crate::swarm::{Database, GroupKey, GroupKind, Service, Task, TaskState};
 use crate::world::World;
@@ -11,7 +10,7 @@ use crate::world::World;
 /// The most services that a finding names.
 const NAMED: usize = 5;
 
-pub(super) fn findings(world: &World, leaving: &BTreeSet<NodeId>) -> Vec<Finding> {
+pub(crate) fn findings(world: &World, leaving: &dyn Fn(&Task) -> bool) -> Vec<Finding> {
     let is_etcd = |service: &&Service| {
         let runs_it =
             service.names.command.program == "etcd" || Database::of(service).is_some_and(|one| one.is("etcd"));
@@ -26,15 +25,11 @@ pub(super) fn findings(world: &World, leaving: &BTreeSet<NodeId>) -> Vec<Finding
     clusters.values().filter_map(|services| lost_majority(world, services, leaving)).collect()
 }
 
-fn lost_majority(world: &World, services: &[&Service], leaving: &BTreeSet<NodeId>) -> Option<Finding> {
+fn lost_majority(world: &World, services: &[&Service], leaving: &dyn Fn(&Task) -> bool) -> Option<Finding> {
     let healths = || services.iter().filter_map(|service| world.health(&service.id));
     let (members, running) =
         (healths().map(|one| one.desired).sum::<u64>(), healths().map(|one| one.running).sum::<u64>());
-    let stops = |task: &&Task| {
-        task.state == TaskState::Running
-            && task.desired == TaskState::Running
-            && task.node.iter().any(|node| leaving.contains(node))
-    };
+    let stops = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running && leaving(task);
     let stopped = services.iter().flat_map(|service| world.tasks(&service.id)).filter(stops).count() as u64;
     let left = running.saturating_sub(stopped);
     (running > members / 2 && left <= members / 2).then(|| {
@@ -44,6 +39,6 @@ fn lost_majority(world: &World, services: &[&Service], leaving: &BTreeSet<NodeId
             "{left} of {members} members of this etcd would run: no majority, and Patroni demotes a primary without it"
         );
         Finding::new(Severity::Warning, Code::EtcdMajority, join_names(&names, NAMED), message)
-            .hint("bring its other members back first, or drain fewer nodes")
+            .hint("bring its other members back first, or stop fewer of them")
     })
 }

@@ -99,7 +99,9 @@ impl<'a> Planner<'a> {
             open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
         if !leaving.is_empty() {
             self.wants.extend(queries(self.world, &leaving));
-            self.findings.extend(super::etcd_majority::findings(self.world, &leaving));
+            self.findings.extend(super::etcd_majority::findings(self.world, &|task| {
+                task.node.iter().any(|node| leaving.contains(node))
+            }));
         }
         // No node may take the tasks of another one that is drained before it.
         let pauses =

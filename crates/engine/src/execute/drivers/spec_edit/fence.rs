@@ -2,7 +2,7 @@
 //!
 //! The fence posts the spec exactly as it was read, at the index that was read, until the index has moved past that of the POST,
 //! which can then never be carried out. This restarts no task, except during a rollout: a paused one would resume, so it is left
-//! as it is, and a running one is waited for. A job would run again, so it is left as it is too. Like any write,
+//! as it is, and a running one is waited for, unless it is held: then no task moves. A job would run again, so it is left as it is too. Like any write,
 //! the fence overwrites the previous spec.
 
 use std::time::Duration;
@@ -49,7 +49,8 @@ pub(super) async fn fence<K: SpecEditor>(
             return Err(LeaseLost::Stuck("no write was answered: an earlier update may still take effect".into()));
         }
         tries += 1;
-        let moves = rollout(revision.object()) == Some(&UpdateState::Updating);
+        let is_held = matches!(revision.object(), EditedObject::Service(service) if service.is_held());
+        let moves = rollout(revision.object()) == Some(&UpdateState::Updating) && !is_held;
         if !moves || tries > TRIES / 2 {
             run.keeper.fresh().await?;
             let _ = revision.post_as_read(&run.cluster.docker).await;

@@ -19,7 +19,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// The maximum number of tasks in one event.
 const SHOWN: usize = 12;
 /// The factor on the stuck limit for a wait that may end automatically.
-const BY_ITSELF: u32 = 5;
+pub const BY_ITSELF: u32 = 5;
 
 /// The result of a watch.
 pub enum WatchEnd {
@@ -121,7 +121,10 @@ async fn record<K: SpecEditor>(
     memory: &K::Memory,
     end: WatchEnd,
 ) -> Result<Option<StepState>, LeaseLost> {
-    if run.progress.asking == Some(Question::Stuck { unit: turn.at }) {
+    // The slot keeps the question of a hold that is left to another operator.
+    let is_over =
+        run.progress.asking == Some(Question::Held { unit: turn.at }) && !matches!(end, WatchEnd::Interrupted);
+    if is_over || run.progress.asking == Some(Question::Stuck { unit: turn.at }) {
         run.emit(ChangeEventKind::Withdrawn);
     }
     let is_forward = turn.direction == Direction::Forward;

@@ -211,7 +211,10 @@ impl<'a> ChangeView<'a> {
     /// Adds the state of the group's other services, and which steps to come another client changed.
     pub(crate) fn attention_before_answer(&self, question: &Question, lines: &mut Vec<Line<'static>>) {
         let asked = match question {
-            Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit } => Some(*unit),
+            Question::Failed { unit }
+            | Question::Superseded { unit }
+            | Question::Stuck { unit }
+            | Question::Held { unit } => Some(*unit),
             Question::RollbackFailed | Question::Stopped | Question::StepPause => None,
         };
         let asked = asked.and_then(|at| self.unit_of(at)).and_then(Step::service).map(|of| of.id);

@@ -54,6 +54,11 @@ impl ChangeView<'_> {
         }
         let word = match step.state {
             // No client watches the change, so it is unknown whether the engine accepted the post.
+            StepState::Updating
+                if step.hold.stands() && (self.seen.progress.asking.is_some() || self.seen.is_left_open()) =>
+            {
+                "held"
+            }
             StepState::Updating | StepState::RollingBack if self.seen.is_left_open() => IN_DOUBT,
             StepState::Updating | StepState::RollingBack if self.seen.has_ended() => UNFOLLOWED,
             StepState::Untouched if self.seen.progress.ended.is_some() => "untouched",
@@ -61,11 +66,16 @@ impl ChangeView<'_> {
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
-        if !step.phases.is_empty() {
+        let comparison = step.comparison.as_ref().filter(|_| word == "held");
+        if !step.phases.is_empty() && comparison.is_none() {
             lines.push(self.steps(planned, step));
         }
-        if let Some(now) =
-            planned.filter(|_| word == IN_DOUBT || word == UNFOLLOWED).and_then(|planned| self.present(planned))
+        if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
+            self.below(StyleRole::Text, checked, lines);
+        }
+        if let Some(now) = planned
+            .filter(|_| word == IN_DOUBT || word == UNFOLLOWED || (word == "held" && comparison.is_none()))
+            .and_then(|planned| self.present(planned))
         {
             self.below(StyleRole::Text, &now, lines);
         }
@@ -76,7 +86,14 @@ impl ChangeView<'_> {
             self.below(StyleRole::Failing, &clean(why), lines);
             self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
         }
-        if focus && step.ended.is_none() {
+        if let Some(comparison) = comparison {
+            let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));
+            for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
+                let mut pen = self.pen();
+                pen.gap(7).put(role, &text);
+                lines.push(pen.line());
+            }
+        } else if focus && step.ended.is_none() {
             step.log
                 .iter()
                 .for_each(|line| self.below(StyleRole::Dim, &format!("control plane: {}", clean(line)), lines));

@@ -160,7 +160,7 @@ fn changed(
         let message = clean(update.map_or("", |update| &update.message));
         return (news || health.state.is_trouble()).then_some(RecentServiceChange::EngineRolledBack { message, at });
     }
-    let loud = health.state.is_trouble() || health.state == HealthState::Updating;
+    let loud = health.state.is_trouble() || matches!(health.state, HealthState::Held | HealthState::Updating);
     // What a node lost has its cause there, not in the last change of the image.
     let by_node = health.state == HealthState::NodeDown || (!health.left.is_empty() && health.error.is_none());
     if !loud || by_node {

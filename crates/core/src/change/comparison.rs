@@ -1,0 +1,111 @@
+//! The new tasks of a held service beside its old ones.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ProbeAnswer;
+use crate::swarm::{Service, Task, TaskState};
+use crate::time::Time;
+
+/// The longest time over which log lines are counted.
+const WINDOW: Duration = Duration::from_secs(300);
+
+/// A table, and what the new task said last.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Comparison {
+    /// What is compared, its value in the new tasks, and in the old ones.
+    pub rows: Vec<[String; 3]>,
+    pub last_lines: Vec<String>,
+}
+
+/// The log of one task, in figures.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LogCount {
+    pub lines: u32,
+    /// Those of them on the error stream.
+    pub errors: u32,
+    pub span: Duration,
+}
+
+/// The new tasks or the old ones.
+#[derive(Clone, Debug, Default)]
+pub struct Side {
+    /// The ids of those that run.
+    pub running: Vec<String>,
+    starting: usize,
+    restarts: usize,
+    pub answers: Vec<ProbeAnswer>,
+    /// Of some of them; empty if no log can be read.
+    pub logs: Vec<LogCount>,
+}
+
+impl Side {
+    /// Returns the new side and the old one, and the time from which their logs count.
+    pub fn both(service: &Service, tasks: &[Task], now: Time) -> ([Self; 2], Time) {
+        let is_wanted = |task: &&Task| task.desired <= TaskState::Running;
+        let began = service.update.as_ref().and_then(|update| update.started);
+        let began = tasks
+            .iter()
+            .filter(is_wanted)
+            .filter(|task| service.is_up_to_date(task))
+            .filter_map(|task| task.created)
+            .chain(began)
+            .min();
+        let side = |is_new: bool| {
+            let all = || tasks.iter().filter(|task| service.is_up_to_date(task) == is_new);
+            let (running, starting): (Vec<&Task>, Vec<&Task>) =
+                all().filter(is_wanted).partition(|task| task.state == TaskState::Running);
+            let restarts = all()
+                .filter(|task| (task.failed() || task.state == TaskState::Complete) && task.since >= began)
+                .count();
+            Self {
+                running: running.iter().map(|task| task.id.clone()).collect(),
+                starting: starting.len(),
+                restarts,
+                ..Self::default()
+            }
+        };
+        let earliest = Time(now.0 - i64::try_from(WINDOW.as_millis()).unwrap_or(0));
+        ([side(true), side(false)], began.unwrap_or(earliest).max(earliest))
+    }
+
+    fn rate(&self, count: impl Fn(&LogCount) -> u32) -> String {
+        let seconds: f64 = self.logs.iter().map(|log| log.span.as_secs_f64().max(1.0)).sum();
+        let lines: f64 = self.logs.iter().map(|log| f64::from(count(log))).sum();
+        if self.logs.is_empty() { "not known".to_owned() } else { format!("{:.1}", lines * 60.0 / seconds) }
+    }
+
+    fn probe(&self) -> String {
+        let worst = self.answers.iter().min_by_key(|answer| answer.passes());
+        worst.map_or_else(|| "not asked".to_owned(), ToString::to_string)
+    }
+}
+
+impl Comparison {
+    /// Compares the sides. A task runs only once its health check has passed.
+    pub fn of(sides: &[Side; 2], has_health_check: Option<bool>, last_lines: Vec<String>) -> Self {
+        let row = |name: &str, value: &dyn Fn(&Side) -> String| [name.to_owned(), value(&sides[0]), value(&sides[1])];
+        let health = |side: &Side| match (side.starting, has_health_check) {
+            (1.., _) => format!("{} not up", side.starting),
+            (0, Some(true)) => "healthy".to_owned(),
+            (0, Some(false)) => "up, no check".to_owned(),
+            (0, None) => "up".to_owned(),
+        };
+        let mut rows = vec![
+            [String::new(), "new".to_owned(), "old".to_owned()],
+            row("tasks running", &|side| side.running.len().to_string()),
+            row("restarts", &|side| side.restarts.to_string()),
+            row("health", &health),
+        ];
+        rows.extend((!sides[0].answers.is_empty()).then(|| row("probe", &Side::probe)));
+        rows.push(row("log lines a minute, each", &|side| side.rate(|log| log.lines)));
+        rows.push(row("on the error stream", &|side| side.rate(|log| log.errors)));
+        Self { rows, last_lines }
+    }
+
+    /// Returns the rows as aligned lines.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        self.rows.iter().map(|[name, new, old]| format!("{name:<26}{new:<14}{old}"))
+    }
+}

@@ -1,0 +1,122 @@
+//! The probe that decides whether a new task works: its text, and the meaning of its answers.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::sanitize::clean;
+
+/// The service label that names a probe.
+pub const PROBE_LABEL: &str = "pinnace.probe";
+/// The longest text of a probe, in bytes.
+const LONGEST: usize = 1000;
+
+/// A request to a port of each new task.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Probe {
+    /// The port in the container.
+    pub port: u16,
+    /// The path of an HTTP request; `None` for a TCP connection.
+    pub path: Option<String>,
+    /// The port at which a task's own node offers that port.
+    pub published: Option<u16>,
+}
+
+impl Probe {
+    /// Reads `http://:PORT/PATH` or `tcp://:PORT`; `None` for `off`.
+    ///
+    /// # Errors
+    /// What is wrong with the text.
+    pub fn read(text: &str) -> Result<Option<Self>, String> {
+        let text = text.trim();
+        if text.eq_ignore_ascii_case("off") {
+            return Ok(None);
+        }
+        if text.len() > LONGEST || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(format!("a probe has at most {LONGEST} ASCII characters, and no blanks"));
+        }
+        let (scheme, rest) = text.split_once("://").unwrap_or_default();
+        let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
+        let (host, port) = authority.rsplit_once(':').unwrap_or((authority, ""));
+        let (path, port) = match (scheme.to_ascii_lowercase().as_str(), port) {
+            ("http", port) => (
+                Some(format!("/{}", path.strip_prefix('/').unwrap_or(path))),
+                if port.is_empty() { "80" } else { port },
+            ),
+            ("tcp", port) if path.len() <= 1 => (None, port),
+            _ => return Err(format!("`{}` is neither `http://:PORT/PATH` nor `tcp://:PORT`", clean(text))),
+        };
+        if !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host) {
+            return Err(format!("a probe asks each task itself: leave out the host `{}`", clean(host)));
+        }
+        let port =
+            port.parse().ok().filter(|port| *port > 0).ok_or_else(|| format!("`{}` is not a port", clean(port)))?;
+        Ok(Some(Self { port, path, published: None }))
+    }
+}
+
+impl fmt::Display for Probe {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.path {
+            Some(path) => write!(out, "http://:{}{}", self.port, clean(path)),
+            None => write!(out, "tcp://:{}", self.port),
+        }
+    }
+}
+
+/// What one task answered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ProbeAnswer {
+    Status(u16),
+    Connects,
+    Silent,
+}
+
+impl ProbeAnswer {
+    pub fn passes(self) -> bool {
+        matches!(self, Self::Status(200..400) | Self::Connects)
+    }
+
+    /// Returns whether a server answers so while it starts.
+    pub fn may_be_starting(self) -> bool {
+        matches!(self, Self::Silent | Self::Status(503))
+    }
+}
+
+impl fmt::Display for ProbeAnswer {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Status(status) => write!(out, "status {status}"),
+            Self::Connects => out.write_str("connects"),
+            Self::Silent => out.write_str("no answer"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_probe_is_read_or_its_mistake_is_named() {
+        let read = |text| Probe::read(text).map(|probe| probe.map(|probe| probe.to_string()).unwrap_or_default());
+        for (text, meant) in [
+            (" HTTP://localhost:8080/Up?a=b ", "http://:8080/Up?a=b"),
+            ("http://", "http://:80/"),
+            ("tcp://:5432/", "tcp://:5432"),
+            ("Off", ""),
+        ] {
+            assert_eq!(read(text).as_deref(), Ok(meant));
+        }
+        for (text, why) in [
+            ("https://:443/", "neither"),
+            ("", "neither"),
+            ("http://web:80/", "host `web`"),
+            ("tcp://", "not a port"),
+            ("http://:0/", "not a port"),
+            ("http://:80/a b", "no blanks"),
+        ] {
+            assert!(read(text).is_err_and(|said| said.contains(why)), "{text}");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! What the tasks of a service themselves show: their answers to a probe, and their logs.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use pinnace_core::change::{Comparison, LogCount, Probe, ProbeAnswer, Side};
+use pinnace_core::id::ServiceId;
+use pinnace_core::image::ImageRef;
+use pinnace_core::logs::LogOrigin;
+use pinnace_core::plan::ImageStep;
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::Node;
+use pinnace_core::time::Time;
+
+use crate::cluster::Cluster;
+use crate::docker::{Container, Job, LogRange, LogTarget, TaskFilter, base_url};
+
+/// The time limit of one probe, and of one log.
+const PATIENCE: Duration = Duration::from_secs(3);
+/// The most tasks of each side whose logs are read, and the most lines of each.
+const SAMPLED: usize = 3;
+const TAIL: u32 = 1000;
+/// The number of last lines that are shown, and the most characters of each.
+const LAST: usize = 5;
+const WIDEST: usize = 300;
+/// Asks all tasks at once, with the programs of `BusyBox`. The arguments are the port, the path or `-`, and the addresses.
+const SCRIPT: &str = r#"p=$1 u=$2; shift 2; type wget nc sed timeout >/dev/null || exit 127
+for a; do (
+if [ "$u" = - ]; then nc -w 3 "$a" "$p" -e true && r=connects
+else r=$(timeout 3 wget -S -O /dev/null -Y off "http://$a:$p$u" 2>&1 | sed -n 's/^ *HTTP\/[0-9.]* \([0-9]*\).*/\1/p' | sed 1q); fi
+echo "pinnace $a ${r:-silent}") & done; wait"#;
+
+/// Where the address of a task is valid: in its networks; in the host's, that of its node.
+fn address<'a>(container: &'a Container, nodes: &'a [Node]) -> Option<&'a str> {
+    let of_node = || nodes.iter().find(|node| node.id == container.node).filter(|_| container.has_networks());
+    container.addresses.first().map(|(_, address)| address).or_else(|| Some(&of_node()?.address)).map(String::as_str)
+}
+
+impl Cluster {
+    /// Asks these tasks of a service, at their nodes if all answer there, else from `job`. `Err` holds why that is not possible.
+    pub(crate) async fn probe(
+        &self,
+        probe: &Probe,
+        (service, tasks): (&ServiceId, &[String]),
+        job: Job,
+    ) -> Result<Vec<ProbeAnswer>, String> {
+        let read = tokio::try_join!(self.docker.containers(std::slice::from_ref(service)), self.docker.nodes());
+        let (all, nodes) = read.map_err(|fault| fault.why())?;
+        let containers: Option<Vec<&Container>> =
+            tasks.iter().map(|task| all.iter().find(|one| one.task == *task)).collect();
+        let containers = containers.ok_or("a task has just ended")?;
+        let direct = join_all(containers.iter().map(|one| self.probe_at_node(probe, one, &nodes))).await;
+        let direct: Option<Vec<ProbeAnswer>> = direct.into_iter().collect();
+        match direct {
+            Some(answers) if !answers.contains(&ProbeAnswer::Silent) => Ok(answers),
+            // A firewall may stand between this machine and a node.
+            _ => self.probe_by_job(probe, &containers, &nodes, job).await.or_else(|why| direct.ok_or(why)),
+        }
+    }
+
+    async fn probe_at_node(&self, probe: &Probe, container: &Container, nodes: &[Node]) -> Option<ProbeAnswer> {
+        let in_host_network = (container.addresses.is_empty() && container.has_networks()).then_some(probe.port);
+        let port = container
+            .host_port(probe.port)
+            .or(probe.published)
+            .or(in_host_network)
+            .filter(|_| self.docker.shares_network())?;
+        let host = &nodes.iter().find(|node| node.id == container.node)?.address;
+        let answer = match &probe.path {
+            Some(path) => self
+                .docker
+                .port_client(None)
+                .ok()?
+                .call(&(base_url(false, host, port) + path), None, PATIENCE)
+                .await
+                .ok()
+                .map(|(status, _)| ProbeAnswer::Status(status)),
+            None => self.docker.connects(host, port, PATIENCE).await.then_some(ProbeAnswer::Connects),
+        };
+        Some(answer.unwrap_or(ProbeAnswer::Silent))
+    }
+
+    async fn probe_by_job(
+        &self,
+        probe: &Probe,
+        containers: &[&Container],
+        nodes: &[Node],
+        mut job: Job,
+    ) -> Result<Vec<ProbeAnswer>, String> {
+        let addresses: Option<Vec<&str>> = containers.iter().map(|one| address(one, nodes)).collect();
+        let addresses = addresses.ok_or("the service has no network, and its nodes cannot be reached from here")?;
+        let takes_job = |one: &&&Container| nodes.iter().any(|node| node.id == one.node && node.takes_tasks());
+        let beside = containers.iter().find(takes_job).ok_or("no node of its tasks takes a job")?;
+        let (port, image) = (probe.port.to_string(), job.image.clone().unwrap_or_default());
+        let words = ["sh", "-c", SCRIPT, "probe", &port, probe.path.as_deref().unwrap_or("-")];
+        job.command = words.into_iter().chain(addresses.iter().copied()).map(str::to_owned).collect();
+        if let Ok(image) = ImageRef::parse(&image) {
+            job.login = self.credentials().header(&image).await.ok().flatten();
+        }
+        let output = self.docker.run_job(beside, job).await.map_err(|fault| fault.why())?;
+        let answer = |address: &&str| {
+            let word = output
+                .lines()
+                .find_map(|line| line.strip_prefix("pinnace ")?.strip_prefix(address)?.strip_prefix(' '))?;
+            Some(word.parse().map_or(
+                if word == "connects" { ProbeAnswer::Connects } else { ProbeAnswer::Silent },
+                ProbeAnswer::Status,
+            ))
+        };
+        let why = || {
+            format!(
+                "its job does not run with `probe_image` {}: {}",
+                clean(&image),
+                clean(output.lines().last().unwrap_or("no output"))
+            )
+        };
+        addresses.iter().map(answer).collect::<Option<_>>().ok_or_else(why)
+    }
+
+    /// Compares the new tasks of a held step with the old ones, without any side effect; `answers` are those of a probe.
+    pub async fn compare(&self, step: &ImageStep, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
+        let (docker, now) = (&self.docker, self.docker.clock().now());
+        let (revision, tasks) = tokio::try_join!(
+            docker.get_for_update(&step.service),
+            docker.tasks(TaskFilter::History(std::slice::from_ref(&step.service)))
+        )
+        .ok()?;
+        let ((mut sides, since), mut last_lines) = (Side::both(&revision.service, &tasks, now), None);
+        for (side, answers) in sides.iter_mut().zip(answers) {
+            let sampled = side.running.iter().take(SAMPLED).filter(|_| revision.service.unreadable_log.is_none());
+            let logs =
+                join_all(sampled.map(|task| tokio::time::timeout(PATIENCE, self.count_log(task, since, now)))).await;
+            let (counts, lines): (Vec<LogCount>, Vec<Vec<String>>) = logs.into_iter().flatten().flatten().unzip();
+            last_lines.get_or_insert(lines.into_iter().next().unwrap_or_default());
+            (side.logs, side.answers) = (counts, answers);
+        }
+        Some(Comparison::of(&sides, step.care.health_check, last_lines.unwrap_or_default()))
+    }
+
+    /// Counts the lines of a task since a time, and returns the last ones.
+    async fn count_log(&self, task: &str, since: Time, now: Time) -> Option<(LogCount, Vec<String>)> {
+        let mut log =
+            self.docker.logs(LogTarget::Task(task), LogRange { tail: Some(TAIL), ..LogRange::default() }).await.ok()?;
+        let (mut count, mut last, mut first) = (LogCount::default(), Vec::new(), None);
+        while let Some(piece) = log.next().await.transpose().ok()? {
+            if !piece.is_partial && piece.at >= Some(since) {
+                first = first.or(piece.at);
+                count.lines += 1;
+                count.errors += u32::from(piece.source != LogOrigin::Out);
+            }
+            last.drain(..last.len().saturating_sub(LAST - 1));
+            last.push(clean(&String::from_utf8_lossy(&piece.text)).chars().take(WIDEST).collect());
+        }
+        count.span = now.since(first.filter(|_| count.lines >= TAIL).unwrap_or(since));
+        Some((count, last))
+    }
+}

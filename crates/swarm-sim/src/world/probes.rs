@@ -1,0 +1,44 @@
+//! What tasks answer to a probe: status 200 at every port, unless the behaviour of their image says otherwise.
+
+use serde_json::Value;
+
+use super::World;
+use super::images::Behaviour;
+use super::model::{Task, TaskState};
+
+/// Returns the address of a task in its networks; a member of Patroni always has one.
+pub(super) fn address(task: &Task) -> Option<String> {
+    let [first, .., third, fourth] = task.id.as_bytes() else { return None };
+    let has_network = task.spec.value.pointer("/TaskTemplate/Networks/0").is_some() && task.is_alive();
+    (has_network || super::patroni::scope(task).is_some()).then(|| format!("10.{first}.{third}.{fourth}"))
+}
+
+impl World {
+    /// Returns the port of a task that its node publishes at an address.
+    pub(super) fn published_port(&self, task: &Task, host: &str, port: &str) -> Option<u64> {
+        self.nodes.get(task.node.as_ref()?).filter(|node| node.address == host)?;
+        let ports = task.spec.value.pointer("/EndpointSpec/Ports")?.as_array()?;
+        ports.iter().find(|one| one["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
+    }
+
+    /// Returns the status with which the task at an address answers; `None` if none does.
+    pub fn probed(&self, host: &str, port: &str) -> Option<u16> {
+        let is_there =
+            |task: &&Task| address(task).as_deref() == Some(host) || self.published_port(task, host, port).is_some();
+        match self.behaviour(self.tasks.values().filter(|task| task.state == TaskState::Running).find(is_there)?) {
+            Behaviour::Answers(status) => Some(status).filter(|status| *status > 0),
+            _ => Some(200),
+        }
+    }
+
+    /// Returns the output of a command that runs pinnace's probe; `None` for any other.
+    pub(super) fn run_probe(&self, command: &Value) -> Option<String> {
+        let words: Vec<&str> = command.as_array()?.iter().filter_map(Value::as_str).collect();
+        let ["sh", "-c", _, "probe", port, path, ref addresses @ ..] = words[..] else { return None };
+        let word = |status: u16| if path == "-" { "connects".to_owned() } else { status.to_string() };
+        let line = |address: &&str| {
+            format!("pinnace {address} {}", self.probed(address, port).map_or_else(|| "silent".to_owned(), word))
+        };
+        Some(addresses.iter().map(line).collect::<Vec<_>>().join("\n"))
+    }
+}

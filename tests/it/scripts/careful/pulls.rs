@@ -1,0 +1,48 @@
+//! Pulls before any task stops.
+
+use super::*;
+
+const DATABASE: &str = "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data']\n";
+
+fn is_job(call: &Call) -> bool {
+    call.path.ends_with("/services/create")
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_node_pulls_before_the_first_update() {
+    let swarm = shop("");
+    let operator = swarm.at("node-1");
+    let said = apply(&operator, "2", &["--pull-first", &format!("--pin=api={HUB}/app:2")]).await.exit(0);
+    for text in
+        ["pull on 3 nodes before any task stops", "pulling on node-1, node-2, node-3", "pulled first on 3 nodes"]
+    {
+        says(&said, text);
+    }
+    let order: Vec<bool> =
+        operator.writes().iter().filter(|call| is_job(call) || call.service().is_some()).map(is_job).collect();
+    assert_eq!((order, jobs(&swarm).await), (vec![true, true, true, false, false], 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_cannot_be_pulled_stops_no_task() {
+    let api = format!("--pin=api={HUB}/app:2");
+    for (more, options) in [("", &["--pull-first", "--on-failure", "continue", &api][..]), (DATABASE, &[])] {
+        let swarm = shop(more);
+        let (tasks, operator) = (swarm.tasks(&["shop_web", "shop_api"]).await, swarm.at("node-1"));
+        says(&apply(&operator, "no-layer", options).await.exit(1), "cannot pull the image");
+        assert_eq!((swarm.tasks(&["shop_web", "shop_api"]).await, jobs(&swarm).await), (tasks, 0));
+        assert!(operator.writes().iter().all(|call| call.service().is_none()));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_goes_on_where_no_job_can_be_made_and_a_rollback_never_pulls() {
+    let swarm = shop(DATABASE);
+    let filtered = swarm.filtered("node-1", |call| is_job(call).then_some((403, "forbidden")));
+    says(&apply(&filtered, "2", &["--pull-first"]).await.exit(1), "no job can pull");
+    says(&apply(&filtered, "2", &[]).await.exit(0), "the image is not pulled first");
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["rollback", "shop_web", "--pull-first", "--ack"]).await.exit(0), "a rollback never waits");
+    apply(&operator, "2", &["--no-pull-first"]).await.exit(0);
+    assert!(!operator.writes().iter().any(is_job));
+}
