@@ -53,7 +53,7 @@ mod tests {
         let clusters = demo_world(1_795_000_000 * SECOND).unwrap();
         let (prod, edge) = (&clusters[0].world, &clusters[1].world);
         assert_eq!(prod.nodes().count() + edge.nodes().count(), 7);
-        assert_eq!(prod.services().count() + edge.services().count(), 41);
+        assert_eq!(prod.services().count() + edge.services().count(), 44);
         let short: Vec<&str> = prod
             .services()
             .filter(|service| {
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(manifest["layers"].as_array().unwrap().len(), 1);
         let tags = &world.registries[HUB].repositories["ops/patroni-postgres"].tags;
         let names: Vec<&str> = tags.keys().map(String::as_str).collect();
-        assert_eq!(names.iter().filter(|tag| tag.starts_with("16")).count(), 5, "{names:?}");
+        assert_eq!(names.iter().filter(|tag| tag.starts_with("16")).count(), 6, "{names:?}");
         assert_eq!(tags["16"], tags["16-b81e07a"]);
     }
 

@@ -70,7 +70,7 @@ actions! {
 
     Credentials, "credentials", "use my login", "Switches between the credentials stored in the services and your own.";
     StartFirst, "start-first", "set start-first", "Switches between the services' own update order and starting new tasks before old ones stop.";
-    Via, "via", "via control plane", "Switches between updating the services of a database directly, and through its control plane, where pins last.";
+    Via, "via", "control plane", "Switches between updating the services of a database directly, and through its control plane, where pins last.";
     Canary, "canary", "canary first", "Switches between updating all tasks, and one task of each service before the change holds for your decision.";
     PullFirst, "pull-first", "pull first", "Switches between pulling the image on all nodes before any task stops, and as each task starts.";
     Newest, "newest", "newest", "Switches between the digests that run and those the tags name now.";

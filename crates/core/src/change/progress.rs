@@ -80,6 +80,8 @@ pub struct Progress {
     pub going_back: bool,
     /// Steps whose failure, or whose lack of progress, the operator decided to pass over.
     pub passed: BTreeSet<usize>,
+    /// The stuck step that the operator gave up: it is about to be marked as failed.
+    given_up: Option<usize>,
     /// Steps whose rollback failed.
     pub not_back: BTreeSet<usize>,
     /// The order that is not carried out yet.
@@ -118,6 +120,7 @@ impl Progress {
             ordered_back: false,
             going_back: false,
             passed: BTreeSet::new(),
+            given_up: None,
             not_back: BTreeSet::new(),
             order: None,
             stepped: false,
@@ -246,8 +249,8 @@ impl Progress {
                     step.ended = Some(event.at);
                     self.stepped |= *state == StepState::Done;
                 }
-                // What the operator passed over was an earlier failure, or a wait.
-                if *state == StepState::Failed && was == StepState::Updating {
+                // What the operator passed over was an earlier failure, unless it is this one.
+                if *state == StepState::Failed && was == StepState::Updating && self.given_up.take() != Some(at) {
                     self.passed.remove(&at);
                 }
                 if *state == StepState::Failed && (was == StepState::RollingBack || step.direction == Direction::Back) {
@@ -302,6 +305,7 @@ impl Progress {
                     asked
                 {
                     self.passed.insert(unit);
+                    self.given_up = Some(unit).filter(|unit| asked == Some(Question::Stuck { unit: *unit }));
                 }
                 if let Some(step) = self.held().filter(|unit| asked == Some(Question::Held { unit: *unit })) {
                     self.steps[step].hold = HoldState::Ordered;

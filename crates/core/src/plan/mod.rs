@@ -8,6 +8,7 @@ mod control_plane;
 mod database_members;
 mod duration;
 mod edits;
+mod ended_hold;
 mod freshness;
 mod goal;
 mod model;
@@ -22,6 +23,7 @@ mod summary;
 
 pub use concurrent_changes::{Interference, may_touch};
 pub use edits::{SpecEdit, edits};
+pub use ended_hold::EndedHold;
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
@@ -32,7 +34,7 @@ pub use options::{
 };
 pub use planner::GUESSES;
 pub use planner::{PlanDraft, plan};
-pub use precautions::{EndedHold, forbids_canary};
+pub use precautions::forbids_canary;
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::image::care::{Canary, Pull};
 pub use steps::image::judge::{assess_canary, assess_image};

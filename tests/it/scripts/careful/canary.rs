@@ -111,7 +111,8 @@ async fn a_hold_does_not_stand_in_the_way_of_a_rollback() {
         let said = swarm.at("node-2").run(&["rollback", target, "--ack"]).await.exit(0);
         says(&said, "take the canary of shop_web back");
         assert_eq!((running(&swarm, "1").await.len(), policies(&swarm).await), (6, before));
-        assert_eq!(swarm.spec("shop_api").await.contains(&good), target != "shop_web");
+        let spec: serde_json::Value = serde_json::from_str(&swarm.spec("shop_api").await).unwrap();
+        assert_eq!(spec["TaskTemplate"]["ContainerSpec"]["Image"] == good, target != "shop_web", "{target}: {said:?}");
     }
 }
 

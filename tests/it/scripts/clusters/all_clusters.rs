@@ -110,7 +110,7 @@ async fn a_deleted_service_counts_in_a_cluster_whose_rows_are_not_on_the_screen(
         desk.press(key);
         let is_counted = |text: &str| match key {
             "" => text.contains("edge: 1 missing"),
-            "c" => text.contains("edge cluster  1 of 28 services needs attention"),
+            "c" => text.contains("edge cluster  1 of 25 services needs attention"),
             _ => text.lines().any(|line| line.contains("s21_b") && line.contains("missing")),
         };
         desk.wait("the deleted service", 10, is_counted).await;

@@ -114,6 +114,8 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         {
             Err(Unavailable::NothingPlanned)
         }
+        // It pauses between groups too.
+        Action::StepMode if screen.each().count() > 1 => Ok(()),
         Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
             let mut reasons = screen.each().map(|one| is_useless(model, one, action));
             reasons

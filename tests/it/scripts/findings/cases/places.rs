@@ -119,7 +119,7 @@ pub(super) const ALL: &[Case] = &[
         weight: "info",
         group: "lone",
         before: &[
-            "apply lone --pin r.example:5000/ha/patroni-postgres:16-alpine-20260206 --settle 0",
+            "apply lone --pin r.example:5000/ha/patroni-postgres:16-alpine-20260206 --settle 0 --ack",
             "meddle lone r.example:5000/ha/patroni-postgres:16",
             "wait 30",
         ],
