@@ -20,6 +20,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::sanitize::{clean, cut};
 use pinnace_engine::clock::now;
 use pinnace_engine::private_files::private_file;
+use pinnace_engine::text_files::is_standard_stream;
 use pinnace_tui::model::Notice;
 use pinnace_tui::msg::Msg;
 
@@ -47,7 +48,9 @@ impl ProgramLog {
         let mut file = RotatingFile { path, file: None, largest: LARGEST };
         let mut is_reported = false;
         let writer = BackgroundWriter::start(move |line| {
-            if let Err(error) = file.write(line)
+            if is_standard_stream(&file.path) {
+                let _ = std::io::stderr().write_all(line);
+            } else if let Err(error) = file.write(line)
                 && !std::mem::replace(&mut is_reported, true)
             {
                 report(format!("the log {} cannot be written: {error}", file.path.display()));

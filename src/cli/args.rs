@@ -66,6 +66,11 @@ fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty; is a variable not set?") } else { Ok(text.to_owned()) }
 }
 
+/// Refuses `-` where a stream cannot do the job of a file.
+fn real_file(text: &str) -> Result<PathBuf, &'static str> {
+    if text == "-" { Err("standard input and output cannot be used here; name a file") } else { Ok(text.into()) }
+}
+
 /// An edit of the pins in force.
 #[derive(Clone, Debug, Default, ClapArgs)]
 #[command(next_help_heading = "Pins")]
@@ -76,7 +81,7 @@ pub struct PinEditArgs {
     /// Clear the pin of a member; `.` clears the group's own pin; can be repeated
     #[arg(long = "unpin", value_name = "MEMBER", value_parser = not_blank)]
     pub unpin: Vec<String>,
-    /// Replace the group's pin document with this file; the spec of a pgEdge database (JSON) is converted
+    /// Replace the group's pin document with this file; the spec of a pgEdge database (JSON) is converted; `-` is standard input
     #[arg(long = "pins", value_name = "FILE", conflicts_with_all = ["pin", "unpin"])]
     pub pins: Option<PathBuf>,
 }
@@ -108,7 +113,7 @@ pub struct PlanArgs {
     #[arg(long, value_enum, value_name = "WHO")]
     pub via: Option<ViaArg>,
     /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = real_file)]
     pub spec: Option<PathBuf>,
     /// Let all nodes that may get a task pull the image before any task stops; the default for databases
     #[arg(long)]
@@ -117,7 +122,7 @@ pub struct PlanArgs {
     #[arg(long, conflicts_with = "pull_first")]
     pub no_pull_first: bool,
     /// Update N tasks of each service, then hold, and end with exit code 5; `resume` decides
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "N", value_parser = |text: &str| text.parse::<u64>().ok().filter(|tasks| *tasks > 0).ok_or("use a number of tasks, 1 or more"))]
     pub canary: Option<u64>,
     /// Watch the canary for this time (`5m`, at most `1d`), then release the rest if nothing failed
     #[arg(long, value_name = "TIME", value_parser = hold_time)]
@@ -221,7 +226,7 @@ pub struct AckArgs {
     /// Acknowledge the warnings of the plan
     #[arg(long = "ack")]
     pub warnings: bool,
-    /// Roll back to a digest that ran here even if its registry does not answer
+    /// Accept an image that no registry confirms: a digest that ran here, or an image that was built on the nodes
     #[arg(long, alias = "unchecked")]
     pub unverified: bool,
     /// Name of the protected cluster that you mean to change
@@ -245,11 +250,11 @@ pub struct SharedApplyArgs {
     /// Reaction to a failed unit; a rollback always continues with its other units
     #[arg(long, value_enum, value_name = "WHAT")]
     pub on_failure: Option<OnFailureArg>,
-    /// Seconds that tasks have to stay up before a unit is done; default: `settle_seconds` of the configuration, or 10
-    #[arg(long, value_name = "SECONDS")]
+    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a unit is done; default: `settle_seconds` of the configuration, or 10
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub settle: Option<u64>,
-    /// Seconds that a unit may wait without progress before it is stuck; default: `stuck_seconds` of the configuration, or 120
-    #[arg(long, value_name = "SECONDS")]
+    /// Time that a unit may wait without progress before it is stuck; default: `stuck_seconds` of the configuration, or 120
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub stuck: Option<u64>,
     /// Reason for the change, shown in the history
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
@@ -288,7 +293,7 @@ pub enum Verb {
     /// Show what runs and what is wrong
     #[command(after_help = help::STATUS)]
     Status {
-        /// Show only this group
+        /// Show only this group, member or service
         group: Option<String>,
         /// Ask Patroni where its port is not published, by exec or a short job
         #[arg(long)]
@@ -306,7 +311,7 @@ pub enum Verb {
     /// Show the pins in force, and which of them decides the image of each service
     #[command(after_help = help::PINS)]
     Pins {
-        /// Show only this group
+        /// Show only this group, member or service
         group: Option<String>,
         /// Print the permanent fix: for pgEdge's API, for the stack file, or as a docker command
         #[arg(long, requires = "group", help_heading = "Output")]
@@ -318,7 +323,7 @@ pub enum Verb {
     /// Check the pins and the running images of a group
     #[command(after_help = help::CHECK)]
     Check {
-        /// Group to check
+        /// Group, member or service to check
         #[arg(required_unless_present = "explain")]
         group: Option<String>,
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
@@ -334,7 +339,7 @@ pub enum Verb {
     /// Plan an update
     #[command(after_help = help::PLAN)]
     Plan {
-        /// Group whose pins are edited
+        /// Group, member or service whose pins are edited
         group: String,
         /// Edit of the pins in force
         #[command(flatten)]
@@ -346,7 +351,7 @@ pub enum Verb {
         /// Options that become part of the plan
         #[command(flatten)]
         plan: PlanArgs,
-        /// Save the plan to this file for `pinnace apply FILE`
+        /// Save the plan to this file for `pinnace apply FILE`; `-` is standard output
         #[arg(long, value_name = "FILE", help_heading = "Output")]
         out: Option<PathBuf>,
         /// Print JSON
@@ -356,7 +361,7 @@ pub enum Verb {
     /// Plan an update and apply it, or apply a saved plan
     #[command(after_help = help::APPLY)]
     Apply {
-        /// Group whose pins are edited, or the file of a saved plan
+        /// Group, member or service whose pins are edited, or the file of a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
         group: String,
         /// Edit of the pins in force
@@ -372,6 +377,9 @@ pub enum Verb {
         /// Options for applying the plan
         #[command(flatten)]
         apply: SharedApplyArgs,
+        /// Print the plan, and do not apply it
+        #[arg(long, help_heading = "Output")]
+        dry_run: bool,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
@@ -432,7 +440,7 @@ pub enum Verb {
     /// Record images deployed by others, of services that run stably; run it after a deploy, or from cron
     #[command(after_help = help::RECORD)]
     Record {
-        /// Record only this group
+        /// Record only this group, member or service
         group: Option<String>,
         /// Keep watching, and record on this machine what happens, as an open console does; ends on SIGTERM
         #[arg(long, conflicts_with = "group")]
@@ -466,6 +474,9 @@ pub enum Verb {
         /// What to do
         #[command(subcommand)]
         verb: ConfigVerb,
+        /// Print JSON
+        #[arg(long, global = true, help_heading = "Output")]
+        json: bool,
     },
     /// Show the keys of the console
     #[command(after_help = help::KEYS)]
@@ -498,13 +509,13 @@ pub enum Verb {
 #[command(next_help_heading = "Connection")]
 pub struct CommonArgs {
     /// Docker context to use, or a cluster of the configuration (takes precedence over `DOCKER_HOST` and `DOCKER_CONTEXT`); can be repeated for commands that only read
-    #[arg(long, global = true, value_name = "NAME")]
+    #[arg(long, short, global = true, value_name = "NAME")]
     pub context: Vec<String>,
     /// All clusters: those of the configuration, and all Docker contexts; for the console and for commands that only read
     #[arg(long, global = true, conflicts_with_all = ["context", "host"])]
     pub all: bool,
     /// Address of the engine: `unix:///path`, `tcp://host:port` or `ssh://user@host`
-    #[arg(long, global = true, value_name = "URL", conflicts_with = "context")]
+    #[arg(long, short = 'H', global = true, value_name = "URL", conflicts_with = "context")]
     pub host: Option<String>,
     /// Change nothing in the swarm, and write no files but those you ask for
     #[arg(long, global = true)]
@@ -512,7 +523,7 @@ pub struct CommonArgs {
     /// Store of the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
     #[arg(long, global = true, value_enum, value_name = "WHERE")]
     pub journal: Option<JournalStoreArg>,
-    /// Log requests, connections, changes and errors to this file; also with --read-only
+    /// Log requests, connections, changes and errors to this file, `-` for standard error; also with --read-only
     #[arg(long, global = true, value_name = "FILE", env = "PINNACE_LOG", hide_env_values = true)]
     pub log: Option<PathBuf>,
     /// What to log; default: info
@@ -574,7 +585,7 @@ pub enum JournalStoreArg {
 #[derive(Clone, Debug, Default, ClapArgs)]
 pub struct ConsoleArgs {
     /// Record the screen to this new file, for `pinnace replay FILE` and `asciinema play FILE`
-    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    #[arg(long, value_name = "FILE", value_parser = real_file, help_heading = "Output")]
     pub record: Option<PathBuf>,
 }
 
@@ -608,18 +619,28 @@ pub struct SearchArgs {
     pub json: bool,
 }
 
+fn line_count(text: &str) -> Result<u32, &'static str> {
+    if text == "all" { Ok(u32::MAX) } else { text.parse().map_err(|_| "use a number of lines, or `all`") }
+}
+
 /// The arguments of `logs`.
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = help::LOGS)]
 pub struct LogsArgs {
     /// GROUP, GROUP/MEMBER, the name of a member or a service, or SERVICE.SLOT for the tasks of one slot
     pub target: String,
-    /// Start at this time: a duration (`5m`, `2h30m`) or a time of day (`03:10`); else with the last lines of each task
+    /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; else with the last lines of each task
     #[arg(long, value_name = "TIME")]
     pub since: Option<String>,
     /// Print only lines with this text, in upper or lower case
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
+    /// Start with at most this many lines of each task; `all` is 50,000
+    #[arg(long, short = 'n', value_name = "N|all", value_parser = line_count)]
+    pub tail: Option<u32>,
+    /// Accepted as `docker service logs` does: lines always have their times
+    #[arg(long, short, hide = true)]
+    pub timestamps: bool,
     /// Wait for new lines; end with ctrl-c
     #[arg(long, short)]
     pub follow: bool,
@@ -711,8 +732,11 @@ pub struct InspectArgs {
     #[arg(long)]
     pub files: bool,
     /// List the tags of the repository, with their ages and digests; those like the given tag first
-    #[arg(long, conflicts_with_all = ["contract", "platform", "files", "json"])]
+    #[arg(long, conflicts_with_all = ["contract", "platform", "files"])]
     pub tags: bool,
+    /// Look up the first 30 tags also at a registry that counts pulls
+    #[arg(long, requires = "tags")]
+    pub details: bool,
     /// Use this registry, `host[:port]`, as an engine uses an insecure one: HTTPS without a check of its certificate, else plain HTTP; can be repeated
     #[arg(long, value_name = "HOST")]
     pub plain_http: Vec<String>,
@@ -727,11 +751,11 @@ pub struct EventsArgs {
     /// Show only this group, member or service
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
-    /// Show only what happened since then: a duration (`5m`, `2h30m`) or a time of day (`03:10`)
+    /// Show only what happened since then: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970
     #[arg(long, value_name = "WHEN", help_heading = "Output")]
     pub since: Option<String>,
     /// Go on until interrupted, and record what happens
-    #[arg(long, help_heading = "Output")]
+    #[arg(long, short, help_heading = "Output")]
     pub follow: bool,
     /// Print JSON, one event a line
     #[arg(long, help_heading = "Output")]

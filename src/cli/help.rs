@@ -29,7 +29,7 @@ Examples:
 pub(super) const WHERE: &str = "\
 Examples:
   pinnace where ghcr.io/acme/api:1.7     in the clusters of the configuration and the present one
-  pinnace where sha256:5b0b…             a whole digest: that of an index, or of one platform
+  pinnace where sha256:5b0b…             a digest or its beginning: of an index, or of one platform
   pinnace where --base debian:12 --all   also in all Docker contexts
   pinnace where --package openssl@3.0.17 --json";
 pub(super) const LOGS: &str = "\

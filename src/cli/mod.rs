@@ -11,6 +11,7 @@ mod past;
 mod tools;
 
 mod args;
+mod docker_plugin;
 mod failure;
 mod help;
 mod merged_lines;
@@ -41,6 +42,9 @@ use tools::{completion, config, demo, replay, sim};
 
 /// Parses the command line and runs a verb or the console.
 pub fn run() -> ExitCode {
+    if let Some(exit) = docker_plugin::answer() {
+        return exit.into();
+    }
     completion::complete();
     let args = match Args::read(std::env::args_os()) {
         Ok(args) => args,
@@ -140,8 +144,8 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Plan { group, edit, drift, plan: options, out, json } => {
             Box::pin(plan::run(stage, &group, (&edit, drift), &options, out.as_deref(), json)).await
         }
-        Verb::Apply { group, edit, drift, plan: options, apply: how, json } => {
-            Box::pin(apply::apply(stage, &group, (&edit, drift), &options, &how, json)).await
+        Verb::Apply { group, edit, drift, plan: options, apply: how, dry_run, json } => {
+            Box::pin(apply::apply(stage, &group, (&edit, drift), &options, &how, (dry_run, json))).await
         }
         Verb::Rollback { target, to, choice, args } => {
             Box::pin(apply::rollback(stage, &target, to.as_deref(), choice.options(), &args)).await
@@ -160,7 +164,7 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             record::run(stage, group.as_deref(), ack_cluster.as_deref(), json).await
         }
         Verb::Inspect(asked) => Box::pin(inspect::run(stage, &asked)).await,
-        Verb::Config { verb } => config::run(stage, verb),
+        Verb::Config { verb, json } => config::run(stage, verb, json),
         Verb::Keys(asked) => config::keys(stage, &asked),
         Verb::Completions(asked) => completion::print_script(&stage.out, asked.shell),
         Verb::Man => completion::print_manual(&stage.out),

@@ -101,6 +101,13 @@ impl Out {
         }
     }
 
+    /// Sends what `print` prints to the error stream.
+    pub(super) fn to_notes(&self, print: impl FnOnce(&Self)) {
+        let kept = Arc::<Mutex<(String, String)>>::default();
+        print(&Self::Kept(kept.clone()));
+        self.note(kept.lock().unwrap_or_else(PoisonError::into_inner).0.trim_end());
+    }
+
     /// Prints an error message and its hint to the error stream, and logs them.
     pub fn failure(&self, message: &str, hint: &str) {
         tracing::error!("{message}; hint: {hint}");
@@ -187,6 +194,9 @@ impl Out {
         self.line(&format!("plan {} · {} · {}{time}", plan.id, plan.group, counted(active, "unit")));
         let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
         self.findings(&first);
+        if let Some(hold) = plan.ends_hold.as_ref().filter(|_| plan.steps.is_empty()) {
+            self.line(&format!("     {}", hold.describe()));
+        }
         let mut rows = Vec::new();
         for (at, step) in plan.steps.iter().enumerate() {
             let to = if step.action == StepAction::None { step.values(short).from } else { edit(step) };

@@ -187,7 +187,7 @@ impl EffectRunner {
         let Some(docker) = self.docker(cluster) else { return };
         let inbox = self.inbox.clone();
         self.logs = Some(self.handle.spawn(async move {
-            let request = LogRequest { services, since, follow: true };
+            let request = LogRequest { services, since, tail: None, follow: true };
             let report = |news| {
                 inbox.send(Msg::Log { log, news });
             };

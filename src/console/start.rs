@@ -170,7 +170,7 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
         }
     };
     if let Some(path) = recorded {
-        note(&format!("play the recording with `pinnace replay {}`", path.display()));
+        note(&format!("play the recording with `pinnace replay {}`", pinnace_core::sanitize::quoted_path(&path)));
     }
     finish_changes(effects, &mut state, (&messages, ended.is_ok()), note);
     // Drawing on a terminal that hung up fails; that is no fault of the console.

@@ -36,7 +36,7 @@ impl EffectRunner {
         self.handle.spawn_blocking(move || {
             inbox.send(match save(state, "plans", &format!("{name}.json"), &text) {
                 Ok(path) => {
-                    let hint = format!("apply it with `pinnace apply {}`", path.display());
+                    let hint = format!("apply it with `pinnace apply {}`", pinnace_core::sanitize::quoted_path(&path));
                     notice(Severity::Info, format!("plan saved to {}", path.display()), hint)
                 }
                 Err(error) => notice(Severity::Warning, format!("cannot save the plan: {error}"), String::new()),

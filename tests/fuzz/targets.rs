@@ -84,12 +84,12 @@ fn check_warnings(text: &str, warnings: &[ConfigWarning]) {
 
 fn theme(data: &[u8]) {
     let text = text(data);
-    check_warnings(&text, &Theme::load("fuzz", &[SourceText { file: "fuzz.toml", text: &text }]).1);
+    check_warnings(&text, &Theme::load("fuzz", &[SourceText::new("fuzz.toml", &text)]).1);
 }
 
 fn keymap(data: &[u8]) {
     let text = text(data);
-    check_warnings(&text, &Keymap::load("fuzz", &[SourceText { file: "fuzz.toml", text: &text }]).1);
+    check_warnings(&text, &Keymap::load("fuzz", &[SourceText::new("fuzz.toml", &text)]).1);
 }
 
 fn packages(data: &[u8]) {

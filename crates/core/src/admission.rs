@@ -130,7 +130,7 @@ pub enum Need {
     /// An error is about the plan as a whole.
     #[error("an error blocks the plan")]
     PlanBlocked,
-    /// This many steps roll back to an image that no registry confirms.
+    /// This many steps have an image that no registry confirms.
     #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "unit"))]
     Unverified(usize),
     /// This many warnings are not acknowledged.

@@ -26,6 +26,11 @@ impl Digest {
         &self.0
     }
 
+    /// Returns whether its hexadecimal digits begin with these.
+    pub fn begins_with(&self, start: &str) -> bool {
+        self.0[7..].starts_with(start)
+    }
+
     /// Returns the first eight hexadecimal digits, the form that screens show.
     pub fn short(&self) -> &str {
         &self.0[7..15]
@@ -126,9 +131,7 @@ impl ImageRef {
         if text.is_empty() {
             return Err(fail(0, "the image reference is empty"));
         }
-        if is_id(text) {
-            return Err(fail(0, "64 hexadecimal digits are the id of an image, not the name of a repository"));
-        }
+        check_pasted(text).map_err(|(at, message)| fail(at, &message))?;
         let (name_and_tag, digest) = match text.split_once('@') {
             Some((left, right)) => {
                 let at = left.len() + 1;
@@ -149,6 +152,11 @@ impl ImageRef {
         let is_official = host == "docker.io" && !path.contains('/');
         let path = if is_official { format!("library/{path}") } else { path.to_owned() };
         Ok(Self { text: text.to_owned(), host: host.to_owned(), path, tag: tag.map(str::to_owned), digest })
+    }
+
+    /// Returns whether this is the id of an image, as `docker images` shows it or whole. No registry knows ids.
+    pub fn is_id(&self) -> bool {
+        is_id(&self.text)
     }
 
     /// Returns the text without tag and digest, as written.
@@ -252,6 +260,21 @@ pub(crate) fn is_named(text: &str, reported: &str) -> bool {
 pub(crate) fn is_equivalent(one: &str, other: &str) -> bool {
     let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
     one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
+}
+
+/// Splits an image as screens show it into the name, which may be empty, and the first digits of its digest.
+pub fn with_short_digest(text: &str) -> Option<(&str, &str)> {
+    let (name, digest) = text.trim().rsplit_once('@')?;
+    let start = digest.strip_prefix("sha256:").unwrap_or(digest);
+    ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
+}
+
+/// Returns whether screens show an image by this name before a short digest: its tag, or the last part of its repository with or
+/// without the tag, or its repository.
+pub fn is_shown_as(image: &str, name: &str) -> bool {
+    let Ok(image) = ImageRef::parse(image) else { return false };
+    let last = image.path.rsplit('/').next().unwrap_or_default();
+    [image.without_digest(), image.repository(), last, &image.short(true), &image.short(false)].contains(&name)
 }
 
 /// Returns an image in short form: its tag and the first four digits of its digest.
@@ -382,6 +405,29 @@ fn bad_separator(part: &str) -> Option<usize> {
     None
 }
 
+fn is_hex(text: &str) -> bool {
+    text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
+}
+
+fn is_id(text: &str) -> bool {
+    let hex = text.strip_prefix("sha256:").unwrap_or(text);
+    matches!(hex.len(), 12 | 64) && is_hex(hex)
+}
+
+/// Names what was copied along with a reference.
+fn check_pasted(text: &str) -> Result<(), (usize, String)> {
+    const QUOTES: [char; 7] = ['"', '\'', '`', '“', '”', '‘', '’'];
+    if let Some(at) = text.find(QUOTES).filter(|_| text.starts_with(QUOTES) || text.ends_with(QUOTES)) {
+        return Err((at, "the quotes are not part of an image reference: leave them out".to_owned()));
+    }
+    match text.split_once("://") {
+        Some((scheme, _)) if scheme.bytes().all(|b| b.is_ascii_alphabetic()) => {
+            Err((0, format!("`{scheme}://` is not part of an image reference: leave it out")))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Checks the characters and the length of a tag.
 pub(crate) fn check_tag(tag: &str) -> Check {
     if tag.is_empty() {
@@ -398,11 +444,6 @@ pub(crate) fn check_tag(tag: &str) -> Check {
         return Err((LONGEST_TAG, "a tag has at most 128 characters"));
     }
     Ok(())
-}
-
-/// Returns whether a text is 64 hexadecimal digits. The engine refuses such a name, as it looks like an image's id.
-pub(crate) fn is_id(text: &str) -> bool {
-    text.len() == 64 && text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
 }
 
 #[cfg(test)]
@@ -462,7 +503,8 @@ mod tests {
         for (text, at) in [
             (long(256).as_str(), 260),
             (&format!("pg:{}", "1".repeat(129)), 131),
-            (&"a1".repeat(32), 0),
+            ("https://r.io/a", 0),
+            ("\"a:1\"", 0),
             ("re_g.io/a", 2),
             ("reg..io/a", 4),
             ("-reg.io/a", 0),

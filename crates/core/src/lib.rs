@@ -35,6 +35,7 @@ mod release;
 #[cfg(any(test, feature = "test-support"))]
 pub mod sample;
 pub mod sanitize;
+pub mod saved_text;
 pub mod secret_reference;
 pub mod selector;
 pub mod settings;

@@ -48,6 +48,13 @@ pub fn quoted(text: &str) -> String {
     if !text.is_empty() && text.chars().all(plain) { text } else { format!("'{}'", text.replace('\'', "'\\''")) }
 }
 
+/// Quotes a path for a shell, so that no verb takes it for a flag or a group.
+pub fn quoted_path(path: &std::path::Path) -> String {
+    let text = path.to_string_lossy();
+    let is_clear = !text.starts_with('-') && (text.contains('/') || text.contains('.'));
+    quoted(&if is_clear { text.into_owned() } else { format!("./{text}") })
+}
+
 /// Cuts a text to about `most` bytes, and says how long it was.
 pub fn cut(mut text: String, most: usize) -> String {
     let all = text.len();

@@ -1,8 +1,10 @@
 //! Selectors: resolves the names that a person types to groups, members and services.
 
+use std::collections::BTreeSet;
+
 use crate::id::NodeId;
 use crate::plan::Scope;
-use crate::swarm::{GroupKey, GroupKind, Node, member_of};
+use crate::swarm::{GroupKey, GroupKind, Node, Service, member_of};
 use crate::world::World;
 
 /// The error for a name that does not identify exactly one thing.
@@ -47,10 +49,7 @@ impl NameMatchError {
 }
 
 /// Resolves a group from its exact name, or from `kind/name`. A group that exists only in the journal is found too.
-///
-/// # Errors
-/// If no group or several groups have the name.
-pub fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
+fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
     if let Some(key) = GroupKey::parse(name) {
         let there = world.groups().any(|(group, _)| *group == key) || world.history(&key).newest().is_some();
         return if there { Ok(key) } else { Err(unknown(world, name)) };
@@ -65,11 +64,45 @@ pub fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
     one(name, found, ToString::to_string).unwrap_or_else(|| Err(unknown(world, name)))
 }
 
-/// Resolves the target of a rollback or redeploy: a group, `group/member`, or the name of a member or a service.
+/// Resolves a group, `group/member`, or the name of a member or a service. If nothing has exactly this name: one in other letter
+/// case, or a service's id or its first six characters or more.
 ///
 /// # Errors
 /// If nothing or several things have the name.
 pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
+    let exact = exact_target(world, name);
+    if !matches!(exact, Err(NameMatchError::Unknown { .. })) {
+        return exact;
+    }
+    let mut names = BTreeSet::new();
+    for (key, _) in world.groups() {
+        let mut add = |known: String| names.extend(Some(known).filter(|known| is_alike(known, name)));
+        for prefix in [key.name.clone(), key.to_string()] {
+            for own in world.members(key).flat_map(|service| [service.name.clone(), member_of(service)]) {
+                add(format!("{prefix}/{own}"));
+                add(own);
+            }
+            add(prefix);
+        }
+    }
+    if let Some(spelled) = one(name, names.into_iter().collect(), String::clone) {
+        return exact_target(world, &spelled?);
+    }
+    let found =
+        one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
+    found.map_or(exact, |service| service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))))
+}
+
+fn is_alike(known: &str, typed: &str) -> bool {
+    known.to_lowercase() == typed.to_lowercase()
+}
+
+/// A shorter beginning would match a mistyped name now and then.
+fn has_id(service: &Service, typed: &str) -> bool {
+    typed.len() >= 6 && service.id.starts_with(&typed.to_lowercase())
+}
+
+fn exact_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     match group(world, name) {
         Ok(key) => return Ok((key, Scope::Group)),
         Err(NameMatchError::Unknown { .. }) => {}
@@ -81,7 +114,7 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
         return scope(world, &key, member).map(|scope| (key, scope)).ok_or_else(|| unknown(world, name));
     }
     let groups: Vec<GroupKey> = world.groups().map(|(key, _)| key.clone()).collect();
-    let found = groups.into_iter().filter_map(|key| scope(world, &key, name).map(|scope| (key, scope)));
+    let found = groups.into_iter().filter_map(|key| exact_scope(world, &key, name).map(|scope| (key, scope)));
     one(name, found.collect(), |(key, _)| format!("{key}/{name}")).unwrap_or_else(|| Err(unknown(world, name)))
 }
 
@@ -94,6 +127,9 @@ pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
         world.nodes.values().filter(|node| fits(node)).map(|node| node.id.clone()).collect()
     };
     let mut found = ids(&|node| node.hostname == name || node.id == name);
+    if found.is_empty() {
+        found = ids(&|node| is_alike(&node.hostname, name));
+    }
     if found.is_empty() && !name.is_empty() {
         found = ids(&|node| node.id.starts_with(name));
     }
@@ -105,8 +141,19 @@ pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
     })
 }
 
-/// Resolves a member or service within a group; `None` if the group has neither. A service name wins.
+/// Resolves a member or service within a group; `None` if the group has neither, or if it is ambiguous. A service name wins.
 pub fn scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
+    exact_scope(world, group, name).or_else(|| {
+        let names = world.members(group).flat_map(|service| [service.name.clone(), member_of(service)]);
+        let mut alike: BTreeSet<String> = names.filter(|known| is_alike(known, name)).collect();
+        if alike.is_empty() {
+            alike = world.members(group).filter(|service| has_id(service, name)).map(|it| it.name.clone()).collect();
+        }
+        exact_scope(world, group, alike.first().filter(|_| alike.len() == 1)?)
+    })
+}
+
+fn exact_scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
     if world.members(group).any(|service| service.name == name) {
         return Some(Scope::Service(name.to_owned()));
     }

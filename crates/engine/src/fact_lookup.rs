@@ -193,12 +193,21 @@ impl Cluster {
                 let report = Box::pin(self.database_report(query)).await;
                 learned(FactUpdate::Database(query.clone(), Arc::new(report), self.docker.clock().now()))
             }
+            FactQuery::Comparison(query) => {
+                let found = Box::pin(self.compare(query, Default::default())).await;
+                learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
+            }
             FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
             FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
+            FactQuery::Local(text) => {
+                let has = self.docker.has_image(text).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                learned(FactUpdate::Exists(want.clone(), self.learned(has, FactSource::Engine)))
+            }
+            FactQuery::Public(text) => learned(FactUpdate::Exists(want.clone(), self.is_public(text).await)),
             FactQuery::Secret { kind, id, .. } => {
                 let exists =
                     self.docker.has_secret(*kind, id).await.map_err(|fault| LookupError::Other(fault.to_string()));
-                learned(FactUpdate::Secret(want.clone(), self.learned(exists, FactSource::Engine)))
+                learned(FactUpdate::Exists(want.clone(), self.learned(exists, FactSource::Engine)))
             }
         })
     }
@@ -247,6 +256,19 @@ impl Cluster {
                     .unwrap_or_else(|_| Err(LookupError::Unreachable(format!("no answer in {} s", PATIENCE.as_secs()))))
             }
             Err(error) => Err(LookupError::Other(error.to_string())),
+        };
+        self.learned(answer, FactSource::Engine)
+    }
+
+    /// Returns whether the engine gets an image without credentials; a failed fact if it fails for another reason.
+    async fn is_public(&self, text: &str) -> Fact<bool> {
+        let ask = async { self.distribution(&ImageRef::parse(text).ok()?, None).await.into() };
+        let answer = match tokio::time::timeout(PATIENCE, ask).await.ok().flatten() {
+            Some(Ok(_)) => Ok(true),
+            // Some registries hide what is private.
+            Some(Err(why)) if why.concerns_login() || why == LookupError::NotFound => Ok(false),
+            Some(Err(why)) => Err(why),
+            None => Err(LookupError::Unreachable("no answer".to_owned())),
         };
         self.learned(answer, FactSource::Engine)
     }
@@ -300,6 +322,9 @@ impl Cluster {
     }
 
     async fn distribution(&self, image: &ImageRef, login: Option<&Redacted>) -> Result<ResolvedImage, LookupError> {
+        if image.is_id() {
+            return Err(LookupError::ImageId);
+        }
         let told = self.docker.distribution(&image.text, login).await.map_err(|fault| why(&fault))?;
         Ok(ResolvedImage::new(told.digest, told.platforms))
     }

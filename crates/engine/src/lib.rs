@@ -19,6 +19,7 @@ pub mod pin_drafts;
 pub mod private_files;
 pub mod registry;
 mod task_checks;
+pub mod text_files;
 pub mod version_manifest;
 pub mod watch;
 

@@ -82,22 +82,11 @@ pub(super) fn plain(options: &mut OpenOptions, path: &Path) -> io::Result<File> 
     if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a file")) }
 }
 
-/// Reads a text of at most `most` bytes; a longer one is refused before it is read.
-pub fn read_text(path: &Path, most: u64) -> io::Result<String> {
-    let text = read_file(path, most)?;
-    String::from_utf8(text).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text"))
-}
-
-/// Reads a text like [`read_text`], from a file that this program wrote: neither a symbolic link nor a pipe, which could hold
+/// Reads a text of at most `most` bytes from a file that this program wrote: neither a symbolic link nor a pipe, which could hold
 /// it up for ever.
 pub fn read_own_text(path: &Path, most: u64) -> io::Result<String> {
     let text = read_bytes(plain(OpenOptions::new().read(true), path)?, most)?;
     String::from_utf8(text).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text"))
-}
-
-/// Reads a file of at most `most` bytes; a longer one is refused before it is read.
-pub fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
-    read_bytes(File::open(path)?, most)
 }
 
 /// Reads a file of at most `most` bytes; a longer one is refused before it is read.
@@ -170,13 +159,12 @@ mod tests {
     }
 
     #[test]
-    fn a_text_has_a_limit_also_where_it_has_no_length() {
+    fn a_text_has_a_limit() {
         let home = tempfile::tempdir().unwrap();
         let path = home.path().join("text");
         fs::write(&path, "12345678").unwrap();
-        assert_eq!(read_text(&path, 8).unwrap(), "12345678");
-        assert_eq!(read_text(&path, 7).unwrap_err().to_string(), "it is larger than 7 B");
-        assert_eq!(read_text(Path::new("/dev/zero"), 1000).unwrap_err().to_string(), "it is larger than 1 kB");
+        assert_eq!(read_own_text(&path, 8).unwrap(), "12345678");
+        assert_eq!(read_own_text(&path, 7).unwrap_err().to_string(), "it is larger than 7 B");
     }
 
     #[test]

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use pinnace_core::change::ComparisonQuery;
 use pinnace_core::change::{Comparison, LogCount, Probe, ProbeAnswer, Side};
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::logs::LogOrigin;
-use pinnace_core::plan::ImageStep;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
 use pinnace_core::time::Time;
@@ -118,7 +118,7 @@ impl Cluster {
     }
 
     /// Compares the new tasks of a held step with the old ones, without any side effect; `answers` are those of a probe.
-    pub async fn compare(&self, step: &ImageStep, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
+    pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
         let (docker, now) = (&self.docker, self.docker.clock().now());
         let (revision, tasks) = tokio::try_join!(
             docker.get_for_update(&step.service),
@@ -134,7 +134,7 @@ impl Cluster {
             last_lines.get_or_insert(lines.into_iter().next().unwrap_or_default());
             (side.logs, side.answers) = (counts, answers);
         }
-        Some(Comparison::of(&sides, step.care.health_check, last_lines.unwrap_or_default()))
+        Some(Comparison::of(&sides, step, last_lines.unwrap_or_default()))
     }
 
     /// Counts the lines of a task since a time, and returns the last ones.

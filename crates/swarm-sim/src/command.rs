@@ -72,9 +72,9 @@ fn error(message: impl Into<String>, hint: &str) -> CommandError {
 ///
 /// # Errors
 /// Returns an error if the scenario is invalid or an address cannot be listened on.
-pub async fn run(options: &Options) -> Result<(), CommandError> {
+pub async fn run(options: &Options, read: FileReader) -> Result<(), CommandError> {
     let began = Instant::now();
-    let (made, planned) = made(options)?;
+    let (made, planned) = made(options, read)?;
     let registries: Vec<String> = made.registries.keys().cloned().collect();
     let sim = Sim::start_now(made, options.time_scale);
     for fault in planned {
@@ -109,8 +109,11 @@ pub async fn run(options: &Options) -> Result<(), CommandError> {
     Ok(())
 }
 
+/// The reader of a scenario and of the files that it includes.
+pub type FileReader = fn(&Path) -> std::io::Result<String>;
+
 /// Builds the world that the options describe; returns it with the faults still to be scheduled.
-fn made(options: &Options) -> Result<(World, Vec<PlannedFault>), CommandError> {
+fn made(options: &Options, read: FileReader) -> Result<(World, Vec<PlannedFault>), CommandError> {
     let Some(path) = &options.scenario else {
         let tasks = options.tasks.unwrap_or(options.services);
         return Ok((
@@ -118,10 +121,10 @@ fn made(options: &Options) -> Result<(World, Vec<PlannedFault>), CommandError> {
             Vec::new(),
         ));
     };
-    let text = std::fs::read_to_string(path)
-        .map_err(|why| error(format!("cannot read {}: {why}", path.display()), "name a TOML file"))?;
+    let text = read(path).map_err(|why| error(format!("cannot read {}: {why}", path.display()), "name a TOML file"))?;
     let folder = path.parent().unwrap_or(Path::new(""));
-    let scenario = Scenario::read_in(folder, &text).and_then(|scenario| scenario.world(outside()));
+    let included = |name: &str| read(&folder.join(name)).map_err(|why| why.to_string());
+    let scenario = Scenario::read_with(&text, &included).and_then(|scenario| scenario.world(outside()));
     scenario.map_err(|why| error(why, MEND))
 }
 

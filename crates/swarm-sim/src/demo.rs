@@ -144,7 +144,11 @@ mod tests {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
         for cluster in demo_world(now).unwrap() {
             let text = std::fs::read_to_string(folder.join(format!("demo-{}.toml", cluster.name))).unwrap();
-            let (world, faults) = Scenario::read_in(&folder, &text).unwrap().world(now).unwrap();
+            let (world, faults) =
+                Scenario::read_with(&text, &|name| Ok(std::fs::read_to_string(folder.join(name)).unwrap()))
+                    .unwrap()
+                    .world(now)
+                    .unwrap();
             let specs = |world: &World| world.services().map(|service| service.spec.value.clone()).collect::<Vec<_>>();
             assert_eq!((specs(&world), world.index()), (specs(&cluster.world), cluster.world.index()));
             assert_eq!(faults, []);

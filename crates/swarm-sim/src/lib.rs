@@ -34,7 +34,7 @@ pub use engine_api::answer_as_engine;
 pub use faults::{Fault, Faults, Misbehaviour, PlannedFault, plan_fault};
 pub use http::{HttpRequest, ResponseResult, full_body, respond};
 pub use scenario::{Scenario, outside};
-pub use serve::{ServerKind, connect, listen_unix};
+pub use serve::{ServerKind, connect, listen_tcp, listen_unix};
 pub use synthetic::{WorldSize, world as synthetic_world};
 pub use world::images::{Behaviour, Manifest, OCI_INDEX, OCI_MANIFEST, Recipe, digest, reference};
 pub use world::model::{Config, Nanos, Node, RolloutPhase, Service};

@@ -20,7 +20,7 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return failed(&format!("cannot start: {error}"), "", 4),
     };
-    let served = runtime.block_on(run(&cli.options));
+    let served = runtime.block_on(run(&cli.options, |path| std::fs::read_to_string(path)));
     runtime.shutdown_background();
     served.map_or_else(|error| failed(&error.message, &error.hint, 2), |()| ExitCode::SUCCESS)
 }

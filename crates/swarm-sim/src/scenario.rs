@@ -131,7 +131,6 @@ mod tables;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::json;
@@ -219,14 +218,6 @@ impl Scenario {
     /// Returns a message if it is invalid.
     pub fn read(text: &str) -> Result<Self, String> {
         Self::read_with(text, &|_| Err("only a file can include another one".to_owned()))
-    }
-
-    /// Parses a scenario; the files that it includes are read from `folder`.
-    ///
-    /// # Errors
-    /// Returns a message if it is invalid.
-    pub fn read_in(folder: &Path, text: &str) -> Result<Self, String> {
-        Self::read_with(text, &|name| std::fs::read_to_string(folder.join(name)).map_err(|error| error.to_string()))
     }
 
     /// Parses a scenario; `files` returns the text of an included file.

@@ -58,7 +58,7 @@ actions! {
     // The plan.
     Apply, "apply", "apply", "Applies the plan.";
     Acknowledge, "acknowledge", "acknowledge", "Acknowledges the warnings, so that the plan can be applied.";
-    AcceptUnverified, "accept-unverified", "use unverified", "Accepts rollback images that no registry confirms: they ran here before.";
+    AcceptUnverified, "accept-unverified", "use unverified", "Accepts images that no registry confirms: they ran here, or are local.";
     StopFirst, "stop-first", "set stop-first", "Switches start-first services whose tasks could clash, such as databases, to stop-first, or back.";
     Override, "override", "override", "Allows an error that rests on a guess from names, or a risk to a database, or takes that back; the reason of the change records it.";
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";

@@ -22,6 +22,7 @@ use pinnace_core::plan::{
     Goal, Plan, PlanKind, PlanOptions, RedeployImage, RollbackChoice, RollbackOptions, Scope, Step, Target,
 };
 use pinnace_core::problem::Problem;
+use pinnace_core::sanitize::quoted;
 use pinnace_core::selector;
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
@@ -38,11 +39,11 @@ pub async fn apply(
     (edit, settle): (&PinEditArgs, Option<DriftChoice>),
     ways: &PlanArgs,
     how: &SharedApplyArgs,
-    json: bool,
+    (dry_run, json): (bool, bool),
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    if planning::is_file(group) {
+    let drawn = if planning::is_file(group, &world) {
         if edit.is_some() || settle.is_some() || ways.is_some() {
             let hint = "plan again with them: `pinnace plan GROUP --pin … --out FILE`";
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
@@ -52,19 +53,24 @@ pub async fn apply(
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
             let verb = match drawn.draft.plan.kind {
-                PlanKind::Pin => format!("plan {}", drawn.draft.plan.group),
+                PlanKind::Pin => format!("plan {}", quoted(&drawn.draft.plan.group.to_string())),
                 PlanKind::Nodes => "node …".to_owned(),
                 kind => format!("{} …", kind.as_str()),
             };
             let hint = format!("plan again: `pinnace {verb} --out FILE`");
             return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
         }
-        return carry_out(&session, &drawn, how, json).await;
+        drawn
+    } else {
+        let target = selector::target(&world, group)?;
+        let (goal, mut edited) = planning::goal(&session, &mut world, target, (edit, settle)).await?;
+        let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
+        edited.remarked(&mut drawn.draft.plan);
+        drawn
+    };
+    if dry_run {
+        return drawn.show(&session, None, how.settle, json);
     }
-    let group = selector::group(&world, group)?;
-    let (goal, mut edited) = planning::goal(&session, &mut world, group, (edit, settle)).await?;
-    let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
-    edited.remarked(&mut drawn.draft.plan);
     carry_out(&session, &drawn, how, json).await
 }
 
@@ -321,13 +327,13 @@ fn exit(outcome: &RunOutcome, progress: &Progress) -> Exit {
 
 /// Prints the possible next commands.
 fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcome, progress: &Progress) {
-    let (out, cluster) = (&session.out, session.option());
+    let (out, cluster, group) = (&session.out, session.option(), quoted(&plan.group.to_string()));
     let failed = progress.steps.iter().position(|step| step.failure.is_some());
     match outcome {
         RunOutcome::Ended(ChangeState::Done | ChangeState::RolledBackByUser) => {}
         RunOutcome::Ended(_) => {
             if let Some(step) = failed.and_then(|at| plan.steps.get(at)) {
-                let (group, name) = (&plan.group, &step.name);
+                let name = quoted(&step.name);
                 out.note(&match step.target() {
                     Target::Service(_) => {
                         format!("what next: `pinnace status {group}{cluster}`; `docker service ps --no-trunc {name}`")
@@ -342,14 +348,23 @@ fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcom
             let has_way_back = plan.kind != PlanKind::Redeploy && !plan.is_rollback();
             if has_way_back && progress.has_way_back(plan) {
                 out.note(&format!(
-                    "what next: take back what it changed with `pinnace rollback {} --to {change}{cluster}`",
-                    plan.group
+                    "what next: take back what it changed with `pinnace rollback {group} --to {change}{cluster}`"
                 ));
             }
         }
-        RunOutcome::Detached if progress.held().is_some() => out.note(&format!(
-            "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` it takes the canary back"
-        )),
+        RunOutcome::Detached if let Some(step) = progress.held().and_then(|at| plan.steps.get(at)) => {
+            let back = if progress.carries_beside_hold() {
+                format!(
+                    "it undoes the whole change; `pinnace rollback {}{cluster}` takes only the canary back",
+                    quoted(&step.name)
+                )
+            } else {
+                "it takes the canary back".to_owned()
+            };
+            out.note(&format!(
+                "what next: `pinnace resume {change}{cluster} --continue` releases the rest; with `--roll-back` {back}"
+            ));
+        }
         RunOutcome::Detached | RunOutcome::Lost(_) | RunOutcome::Unfinished(_) => {
             out.note(&format!(
                 "what next: `pinnace resume {change}{cluster}` lists how to go on: --continue, --roll-back or --keep"
@@ -385,6 +400,11 @@ impl EventPrinter {
                 format!("{}: failed: {why}\n          hint: {hint}", name(*unit))
             }
             ChangeEventKind::Trouble { text } if text.is_empty() => return,
+            ChangeEventKind::Trouble { text }
+                if plan.ends_hold.as_ref().is_some_and(|hold| text.contains(&hold.describe())) =>
+            {
+                format!("{text} …")
+            }
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
             ChangeEventKind::Noted { unit, text } => format!("{}: note: {text}", name(*unit)),
             ChangeEventKind::Logged { unit, text } => format!("{}: control plane: {text}", name(*unit)),

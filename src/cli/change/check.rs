@@ -8,16 +8,16 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::finding::{Code, Finding, Severity, gathered};
-use pinnace_core::plan::{Goal, PlanOptions};
+use pinnace_core::plan::{Goal, PlanOptions, Scope};
 use pinnace_core::{check, pins, selector};
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let group = selector::group(&world, group)?;
+    let (group, scope) = selector::target(&world, group)?;
     let before = session.pins_in_force(&mut world, &group).await?;
-    let EditedPinDoc { text, remarks, set } = pin_edit::edited(&session, &mut world, &group, edit).await?;
+    let EditedPinDoc { text, remarks, set } = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
     let doc = pins::read(&text);
     let mut facts = session.facts();
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
@@ -26,6 +26,7 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     let mut findings: Vec<Finding> = placed.into_iter().map(|placed| placed.finding).collect();
     findings.extend(remarks);
     findings.extend(check::running_image_checks::check(&group, &pins::read(&before), &world, &facts));
+    findings.extend(check::running_image_checks::unchecked(&group, &world, &facts));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
         let goal = Goal::Pins { group: group.clone(), text, set };
@@ -39,6 +40,10 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
         planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));
         findings.extend(planned);
     }
+    let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
+    findings.retain(|finding| {
+        scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)
+    });
     let findings = gathered(findings);
     if json {
         session.out.json(&json!({ "group": group, "findings": findings }));
@@ -47,7 +52,8 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     } else {
         session.out.findings(&findings);
     }
-    let bad = findings.iter().any(|finding| finding.severity == Severity::Error);
+    // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
+    let bad = findings.iter().any(|finding| finding.severity == Severity::Error || finding.is(Code::ContractBroken));
     Ok(if bad { Exit::Trouble } else { Exit::Done })
 }
 

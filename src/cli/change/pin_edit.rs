@@ -4,16 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::cli::args::PinEditArgs;
-use crate::cli::connect::config_files::LARGEST;
 use crate::cli::connect::session::Session;
+use crate::cli::images::short_digests::whole_reference;
 use crate::cli::{Failure, usage};
 use pinnace_core::check::{first_names, members};
 use pinnace_core::finding::{Finding, gathered};
 use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::Plan;
+use pinnace_core::plan::Scope;
+use pinnace_core::sanitize::quoted;
+use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::world::World;
-use pinnace_engine::private_files::read_text;
+use pinnace_engine::text_files::{FileKind, name_of, read_text};
 
 /// An edited pin document, with findings about its import.
 #[derive(Default)]
@@ -43,17 +46,24 @@ impl EditedPinDoc {
 pub async fn edited(
     session: &Session,
     world: &mut World,
-    group: &GroupKey,
+    (group, scope): (&GroupKey, &Scope),
     edit: &PinEditArgs,
 ) -> Result<EditedPinDoc, Failure> {
     if let Some(file) = &edit.pins {
+        if *scope != Scope::Group {
+            let hint = format!("name the group, {}, or use `--pin`", quoted(&group.to_string()));
+            return Err(usage("`--pins` replaces the pins of a whole group, not those of one service", hint));
+        }
         return from_file(file, world, group);
     }
     let mut text = session.pins_in_force(world, group).await?;
     let mut set = BTreeSet::new();
-    for PinChange { key, image, .. } in changes(edit, &text, world, group)? {
+    for PinChange { key, image, .. } in changes(edit, &text, world, (group, scope))? {
         match image {
-            Some(image) => set.extend([pins::pin(&mut text, world, group, &key, image)]),
+            Some(image) => {
+                let image = whole_reference(session, world, (group, &key), image).await?;
+                set.extend([pins::pin(&mut text, world, group, &key, &image)]);
+            }
             None => set.extend(pins::unpin(&mut text, world, group, &key)),
         }
     }
@@ -61,8 +71,8 @@ pub async fn edited(
 }
 
 fn from_file(file: &Path, world: &World, group: &GroupKey) -> Result<EditedPinDoc, Failure> {
-    let name = file.display();
-    let text = read_text(file, LARGEST)
+    let name = name_of(file);
+    let text = read_text(file, FileKind::Pins)
         .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
     if !pins::is_json(&text) {
         return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
@@ -85,12 +95,12 @@ fn changes<'a>(
     edit: &'a PinEditArgs,
     in_force: &str,
     world: &World,
-    group: &GroupKey,
+    (group, scope): (&GroupKey, &Scope),
 ) -> Result<Vec<PinChange<'a>>, Failure> {
     let mut changes = Vec::new();
     for pin in &edit.pin {
         let (member, image) = pin.split_once('=').map_or((None, pin.as_str()), |(member, image)| (Some(member), image));
-        let key = key(world, group, member)?;
+        let key = key(world, (group, scope), member)?;
         if image.trim().is_empty() {
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
             return Err(usage(format!("`--pin {pin}` names no image"), hint));
@@ -101,8 +111,9 @@ fn changes<'a>(
     for member in &edit.unpin {
         // A pin outlives its service.
         let left_over = [PinScope::Service(member.clone()), PinScope::Member(member.clone())];
-        let key = key(world, group, (member != ".").then_some(member.as_str()))
-            .or_else(|unknown| left_over.into_iter().find(|key| in_force.contains_key(key)).ok_or(unknown))?;
+        let key = key(world, (group, scope), (member != ".").then_some(member.as_str())).or_else(|unknown| {
+            left_over.into_iter().find(|key| *scope == Scope::Group && in_force.contains_key(key)).ok_or(unknown)
+        })?;
         changes.push(PinChange { typed: format!("--unpin {member}"), key, image: None });
     }
     let mut earlier = BTreeMap::new();
@@ -117,9 +128,21 @@ fn changes<'a>(
     Ok(changes)
 }
 
-fn key(world: &World, group: &GroupKey, member: Option<&str>) -> Result<PinScope, Failure> {
+fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>) -> Result<PinScope, Failure> {
+    let name = |scope: &Scope| match scope {
+        Scope::Member(name) | Scope::Service(name) => Some(name.clone()),
+        _ => None,
+    };
+    let named = member.and_then(|member| selector::scope(world, group, member));
+    if let (Some(named), Some(own), Some(member)) = (&named, name(scope), member)
+        && world.members(group).any(|service| named.holds(service) && !scope.holds(service))
+    {
+        let hint = format!("name the group instead: {}", quoted(&group.to_string()));
+        return Err(usage(format!("`{member}` is not only {own}, which the command is about"), hint));
+    }
+    let member = named.as_ref().and_then(name).or(member.map(str::to_owned)).or_else(|| name(scope));
     let known = || format!("choose one of: {}", first_names(&members(group, world)));
-    match member {
+    match member.as_deref() {
         None if group.kind == GroupKind::Stack => {
             Err(usage(format!("{group} has one image for each service: name a member, `--pin MEMBER=REF`"), known()))
         }

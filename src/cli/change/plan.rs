@@ -20,8 +20,8 @@ pub async fn run(
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let group = selector::group(&world, group)?;
-    let (goal, mut edited) = planning::goal(&session, &mut world, group, (edit, settle)).await?;
+    let target = selector::target(&world, group)?;
+    let (goal, mut edited) = planning::goal(&session, &mut world, target, (edit, settle)).await?;
     let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
     edited.remarked(&mut drawn.draft.plan);
     drawn.show(&session, out, None, json)

@@ -14,13 +14,12 @@ use pinnace_core::finding::Severity;
 use pinnace_core::plan::{
     CredentialPolicy, DriftResolution, Goal, PlanDraft, PlanOptions, SavedPlan, Scope, UpdateOrderOption, Via, moved,
 };
+use pinnace_core::sanitize::quoted_path;
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
-use pinnace_engine::private_files::{read_text, replace};
-
-/// The largest saved plan that is read, in bytes: thousands of services.
-const LARGEST_PLAN: u64 = 64_000_000;
+use pinnace_engine::private_files::replace;
+use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
 
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {
@@ -62,8 +61,8 @@ impl PlanWithInput {
     /// # Errors
     /// If the file is not a plan, or the cluster stops answering.
     pub async fn from_file(session: &Session, world: &mut World, file: &Path) -> Result<Self, Failure> {
-        let name = file.display();
-        let text = read_text(file, LARGEST_PLAN).map_err(|error| {
+        let name = name_of(file);
+        let text = read_text(file, FileKind::Plan).map_err(|error| {
             usage(format!("cannot read {name}: {error}"), "name a file written by `pinnace plan --out`")
         })?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
@@ -95,11 +94,14 @@ impl PlanWithInput {
         seconds: Option<u64>,
         json: bool,
     ) -> Result<Exit, Failure> {
-        if let Some(file) = out.filter(|file| !is_replaceable(file)) {
+        if let Some(file) = out.filter(|file| !is_standard_stream(file) && !is_replaceable(file)) {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "name another file with `--out`"));
         }
-        if json {
+        if out.is_some_and(is_standard_stream) {
+            // The output is the saved plan alone.
+            session.out.to_notes(|out| out.plan(&self.draft.plan, settle(session, seconds)));
+        } else if json {
             session.out.json(&self.draft.plan);
         } else {
             session.out.plan(&self.draft.plan, settle(session, seconds));
@@ -112,17 +114,22 @@ impl PlanWithInput {
                 let why = plan_needs(&self.draft, &consent).first().map(ToString::to_string).unwrap_or_default();
                 session.out.note(&format!("not saved: {why}"));
             } else {
-                self.save(file)?;
-                session.out.note(&format!("saved; apply it with `pinnace apply {}`", file.display()));
+                self.save(session, file)?;
             }
         }
         Ok(if errors { Exit::Trouble } else { Exit::Done })
     }
 
-    fn save(self, file: &Path) -> Result<(), Failure> {
+    fn save(self, session: &Session, file: &Path) -> Result<(), Failure> {
         let text = SavedPlan::new(self.goal, self.options, self.draft.plan).write();
+        if is_standard_stream(file) {
+            session.out.line(text.trim_end());
+            return Ok(());
+        }
         let unwritten = |error| usage(format!("cannot write {}: {error}", file.display()), "name a writable file");
-        replace(file, &text).map_err(unwritten)
+        replace(file, &text).map_err(unwritten)?;
+        session.out.note(&format!("saved; apply it with `pinnace apply {}{}`", quoted_path(file), session.option()));
+        Ok(())
     }
 }
 
@@ -134,14 +141,18 @@ pub fn settle(session: &Session, seconds: Option<u64>) -> Duration {
 /// Returns whether nothing but an earlier plan is lost if a plan is saved to this path. An empty file is what `mktemp` makes.
 fn is_replaceable(file: &Path) -> bool {
     let is_plan = |text: String| text.trim().is_empty() || SavedPlan::is_one(&text);
-    !file.exists() || (file.is_file() && read_text(file, LARGEST_PLAN).is_ok_and(is_plan))
+    !file.exists() || (file.is_file() && read_text(file, FileKind::Plan).is_ok_and(is_plan))
 }
 
-/// Returns whether an argument names an existing plan file, and not a group.
-pub fn is_file(argument: &str) -> bool {
+/// Returns whether an argument names a plan's file. A name that may be both is a group, unless it looks like a file.
+pub fn is_file(argument: &str, world: &World) -> bool {
     let path = Path::new(argument);
-    let looks = argument.contains('/') || path.extension().is_some_and(|end| end == "json" || end == "plan");
-    looks && path.is_file()
+    let has_ending = path.extension().is_some_and(|end| end == "json" || end == "plan");
+    let is_unknown = matches!(selector::target(world, argument), Err(selector::NameMatchError::Unknown { .. }));
+    let exists = path.exists() && !path.is_dir();
+    is_standard_stream(path)
+        || (exists && (has_ending || argument.contains('/')))
+        || (is_unknown && (exists || has_ending || argument.starts_with(['.', '/'])))
 }
 
 /// Converts the options of the command line, and resolves the names of services.
@@ -191,16 +202,16 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
 pub async fn goal(
     session: &Session,
     world: &mut World,
-    group: GroupKey,
+    (group, scope): (GroupKey, Scope),
     (edit, drift): (&PinEditArgs, Option<DriftChoice>),
 ) -> Result<(Goal, EditedPinDoc), Failure> {
     let Some(drift) = drift else {
-        let edited = pin_edit::edited(session, world, &group, edit).await?;
+        let edited = pin_edit::edited(session, world, (&group, &scope), edit).await?;
         return Ok((Goal::Pins { group, text: edited.text.clone(), set: edited.set.clone() }, edited));
     };
     let how = match drift {
         DriftChoice::ToPin => DriftResolution::Back,
         DriftChoice::Accept => DriftResolution::Accept,
     };
-    Ok((Goal::Drift { group, scope: Scope::Group, how }, EditedPinDoc::default()))
+    Ok((Goal::Drift { group, scope, how }, EditedPinDoc::default()))
 }

@@ -14,6 +14,8 @@ use pinnace_core::change::{
 use pinnace_core::journal::{ChangeEntry, STILL, find_change};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::registry::{FactQuery, Facts};
+use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::Service;
 use pinnace_core::world::World;
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
@@ -62,9 +64,18 @@ pub async fn run(
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
-        let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image()).filter(|_| !json);
-        if let Some(step) = held.filter(|step| world.services.get(&step.service).is_some_and(|one| one.is_held())) {
-            session.cluster.compare(step, Default::default()).await.inspect(|one| apply::compare(&session.out, one));
+        let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image());
+        let held = held.and_then(|step| Some((step, world.services.get(&step.service)?))).filter(|_| !json);
+        match held {
+            Some((step, service)) if !step.holds(service) => {
+                offer_end_of_hold(&session, &slot.change, service);
+                return Ok(Exit::Choice);
+            }
+            Some((step, _)) => {
+                let comparison = session.cluster.compare(&step.comparison_query(), Default::default()).await;
+                comparison.inspect(|one| apply::compare(&session.out, one));
+            }
+            None => {}
         }
         offer(&session, &entry, &record, &world, json);
         return Ok(Exit::Choice);
@@ -98,6 +109,22 @@ fn order(choice: ResumeChoice) -> Option<OperatorCommand> {
         ResumeChoice { keep: true, .. } => Some(OperatorCommand::KeepAsIs),
         _ => None,
     }
+}
+
+/// Says that another client's deploy has replaced a hold, and how the change is ended.
+fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
+    let (out, name) = (&session.out, clean(&service.name));
+    out.line(&format!(
+        "change {change} is superseded: another client deployed {} to {name} during the hold",
+        clean(&out::short(service.image()))
+    ));
+    let effect = if service.is_held() {
+        out.line("that rollout has the hold's update policy, and stands still after its first tasks");
+        "restore the update policy, so that it reaches all tasks, and end the change"
+    } else {
+        "end the change"
+    };
+    out.line(&format!("pinnace resume {change}{} --keep  {effect}", session.option()));
 }
 
 /// Prints the choices, each described by the resulting images.

@@ -87,7 +87,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
         }
         _ if plan.count(Severity::Error) > 0 => ("read the errors: each names what to do first", Exit::Trouble),
         Need::Unverified(_) => {
-            ("it ran here before: add `--unverified` to roll back without its registry", Exit::Choice)
+            ("read where the image is known to be; add `--unverified` to go on without its registry", Exit::Choice)
         }
         _ if roles_unknown && !how.step => (
             "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each member",

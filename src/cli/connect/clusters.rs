@@ -24,7 +24,8 @@ pub struct ClusterEndpoint {
 impl ClusterEndpoint {
     /// Creates the client; nothing is sent yet.
     pub fn connect(&self, read_only: bool) -> Result<Docker, DockerError> {
-        Docker::with_other_managers(self.first.clone(), &self.others, read_only)
+        let headers = EndpointInputs::from_env(None, None).headers()?;
+        Docker::with_other_managers(self.first.clone(), &self.others, &headers, read_only)
     }
 
     /// Returns the addresses of all managers.

@@ -8,11 +8,8 @@ use crate::cli::args::CommonArgs;
 use crate::cli::{Failure, usage};
 use pinnace_core::contract::Contracts;
 use pinnace_core::settings::{ConfigWarning, Settings, SourceText};
-use pinnace_engine::private_files::read_text;
+use pinnace_engine::text_files::{FileKind, is_standard_stream, read_text};
 use pinnace_tui::config::{Config, ConfigTexts, load};
-
-/// The largest file of a configuration that is read, in bytes; also the largest pin document and contract.
-pub const LARGEST: u64 = 1_000_000;
 
 /// The most keymaps, themes and contracts that are read, each.
 const MOST: usize = 100;
@@ -65,6 +62,9 @@ pub fn named_settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>
 /// Refuses a `--config` file that does not exist: the defaults have none of its guards.
 fn require_named_file(common: &CommonArgs) -> Result<(), Failure> {
     match &common.config {
+        Some(file) if is_standard_stream(file) => {
+            Err(usage("the configuration cannot come from standard input: it is read more than once", "name a file"))
+        }
         Some(file) if matches!(file.try_exists(), Ok(false)) => Err(usage(
             format!("the configuration file {} does not exist", file.display()),
             "check the path after `--config`, or create the file with `pinnace config init --config FILE`",
@@ -88,10 +88,10 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
     };
     let (keymaps, themes, contracts) = (all("keymaps"), all("themes"), all("contracts"));
     let texts = ConfigTexts {
-        settings: main.as_ref().map(|(file, text)| SourceText { file, text }),
-        keymaps: keymaps.iter().map(|(file, text)| SourceText { file, text }).collect(),
-        themes: themes.iter().map(|(file, text)| SourceText { file, text }).collect(),
-        contracts: contracts.iter().map(|(file, text)| SourceText { file, text }).collect(),
+        settings: main.as_ref().map(|(file, text)| SourceText::new(file, text)),
+        keymaps: keymaps.iter().map(|(file, text)| SourceText::new(file, text)).collect(),
+        themes: themes.iter().map(|(file, text)| SourceText::new(file, text)).collect(),
+        contracts: contracts.iter().map(|(file, text)| SourceText::new(file, text)).collect(),
     };
     let (mut config, warnings) = load(&texts);
     if let Some(mistake) = main_unread {
@@ -104,7 +104,7 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
 /// Reads a file; one that exists and cannot be read becomes a warning.
 fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)> {
     let file = path.display().to_string();
-    match read_text(path, LARGEST) {
+    match read_text(path, FileKind::Configuration) {
         Ok(text) => return Some((file, text)),
         Err(_) if is_absent(path) => {}
         Err(error) => {

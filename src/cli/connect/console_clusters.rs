@@ -101,7 +101,7 @@ mod tests {
 
     /// Returns a session at an endpoint, with this configuration.
     fn session(endpoint: Endpoint, text: &str) -> Session {
-        let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
+        let texts = ConfigTexts { settings: Some(SourceText::new("config.toml", text)), ..ConfigTexts::default() };
         let (config, warnings) = pinnace_tui::config::load(&texts);
         assert_eq!((config.settings.clusters.len(), warnings.len()), (1, 0), "{warnings:?}");
         let docker = Docker::new(endpoint, true).unwrap();

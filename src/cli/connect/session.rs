@@ -22,7 +22,7 @@ use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Endpoint, EndpointInputs};
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
-use pinnace_engine::registry::{DOCKER_CERTS, RegistryTls, RegistryTransport};
+use pinnace_engine::registry::{RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 
 /// The context of a verb.
@@ -221,7 +221,8 @@ impl Session {
 
 /// Reads the operator's credentials for registries from Docker's configuration folder.
 pub fn operator_credentials() -> CredentialStore {
-    EndpointInputs::from_env(None, None).config_dir.as_deref().map(CredentialStore::read).unwrap_or_default()
+    let variable = std::env::var("DOCKER_AUTH_CONFIG").ok();
+    CredentialStore::new(EndpointInputs::from_env(None, None).config_dir.as_deref(), variable.as_deref())
 }
 
 /// Returns whether the journal is on this machine and not in the swarm.
@@ -245,7 +246,7 @@ pub fn versions(manifest: &VersionManifestSettings, config: Option<&Path>, keep:
             VersionManifestLoader::file(folder.join(file), host)
         }
         VersionManifestSource::Url(url) => {
-            let trust = RegistryTls::new(Some(PathBuf::from(DOCKER_CERTS)));
+            let trust = RegistryTls::of_machine();
             VersionManifestLoader::url(url, host, keep, RegistryTransport::Net(Arc::new(trust)))
         }
     }

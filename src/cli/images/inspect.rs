@@ -3,40 +3,42 @@
 //! The registry is asked directly. The engine, if one answers, contributes only its list of insecure registries.
 //! Without an engine, registries on this machine are contacted over plain HTTP, as an engine does by default.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::{short_digests, tag_list};
 use crate::cli::args::InspectArgs;
-use crate::cli::connect::config_files::LARGEST;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::check::failure;
 use pinnace_core::contract::{Contract, ContractError};
+use pinnace_core::image::with_short_digest;
 use pinnace_core::image::{ImageRef, Platform};
 use pinnace_core::inspect::{ContractVerdict, InspectionInput, MissingInfo, Section};
-use pinnace_core::registry::tags::{CandidateInput, TagCandidate, candidates};
-use pinnace_core::registry::{Fact, FactQuery, Facts, ImageFilesState, ImageInfo, LookupError};
+use pinnace_core::registry::{Facts, ImageFilesState, ImageInfo, LookupError};
 use pinnace_core::size::size;
-use pinnace_core::time::age;
 use pinnace_core::{contract, inspect};
-use pinnace_engine::cluster::Cluster;
-use pinnace_engine::private_files::read_text;
 use pinnace_engine::registry::RegistrySettings;
+use pinnace_engine::text_files::{FileKind, read_text};
 
 /// Prints information about an image reference. Exit code 1 if the image cannot be read, or the contract is broken or
 /// could not be checked completely.
 pub async fn run(stage: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure> {
-    let image = ImageRef::parse(&asked.reference).map_err(|error| {
+    let mut session = Session::open_anyway(stage)?;
+    session.cluster =
+        session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
+    let world = if with_short_digest(&asked.reference).is_some() { session.world().await.ok() } else { None };
+    let reference = short_digests::complete(&session, world.as_ref(), Vec::new(), &asked.reference).await?;
+    let image = ImageRef::parse(&reference).map_err(|error| {
         let message =
             format!("`{}` is not an image reference, see character {}: {error}", asked.reference, error.at + 1);
         usage(message, "write `[registry[:port]/]repository[:tag][@sha256:…]`")
     })?;
     let platform = asked.platform.as_deref().map(platform).transpose()?;
-    let session = Session::open_anyway(stage)?;
     let contract = asked.contract.as_deref().map(|name| contract_of(&session, name)).transpose()?;
-    let cluster = session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
+    let cluster = &session.cluster;
     if asked.tags {
-        return list_tags(&session, &cluster, &image).await;
+        return tag_list::run(&session, &image, asked).await;
     }
     let (nothing, mut facts, mut files) = (Facts::default(), Facts::default(), BTreeMap::new());
     let unread = BTreeMap::new();
@@ -151,11 +153,11 @@ fn platform(text: &str) -> Result<Platform, Failure> {
 
 /// Returns a contract by its name, or reads it from a file: an argument with a `/`, or one that ends in `.toml`.
 fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
-    let is_file = name.contains('/') || Path::new(name).extension().is_some_and(|end| end == "toml");
+    let is_file = name == "-" || name.contains('/') || Path::new(name).extension().is_some_and(|end| end == "toml");
     if !is_file {
         return session.config.contracts.get(name).map_err(|problem| usage(problem.why, problem.hint));
     }
-    let text = read_text(Path::new(name), LARGEST)
+    let text = read_text(Path::new(name), FileKind::Configuration)
         .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "name a readable TOML file"))?;
     let stem = Path::new(name).file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     contract::read(&stem, &text).map_err(|mistakes| {
@@ -163,58 +165,4 @@ fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
         let hint = mistakes.iter().map(|it| it.hint.as_str()).find(|hint| !hint.is_empty()).unwrap_or_default();
         usage(format!("the contract {name} cannot be used: {}", all.join("; ")), hint)
     })
-}
-
-// `pinnace inspect --tags`: the tags of a repository, in the order in which the console lists them to pick from.
-
-/// The number of tags whose digests and ages are looked up; the others are only named.
-const LOOKED_UP: usize = 30;
-
-/// Prints the tags of an image's repository, with their ages and digests.
-async fn list_tags(session: &Session, cluster: &Cluster, image: &ImageRef) -> Result<Exit, Failure> {
-    let mut facts = Facts::default();
-    cluster.learn_all(&mut facts, |facts| queries(image, facts)).await;
-    if let Fact::Failed { why, .. } = facts.tags(image.repository()) {
-        let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
-        return Err(Failure { message, hint: why.hint(&image.host), exit: Exit::Trouble });
-    }
-    let now = session.cluster.docker.clock().now();
-    let mut rows = vec![["TAG", "AGE", "DIGEST", "ALSO"].map(str::to_owned).to_vec()];
-    rows.extend(tags_of(image, &facts).into_iter().map(|one| {
-        let created = one.created.map(|at| age(now.since(at))).unwrap_or_default();
-        let digest = one.digest.map(|digest| digest.short().to_owned()).unwrap_or_default();
-        vec![one.tag, created, digest, one.also.join(", ")]
-    }));
-    session.out.table(&rows);
-    if facts.tags(image.repository()).known().is_some_and(|tags| tags.cut) {
-        session.out.note("the registry has more tags than these");
-    }
-    Ok(Exit::Done)
-}
-
-fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
-    let known = facts.tags(image.repository()).known();
-    candidates(&CandidateInput {
-        repository: image.repository(),
-        names: known.map(|tags| tags.names.as_slice()),
-        is_cut: known.is_some_and(|tags| tags.cut),
-        // The tags of its family come first.
-        runs: std::slice::from_ref(image),
-        ran: &[],
-        failed: &[],
-        proposals: &[],
-        facts,
-    })
-}
-
-/// Returns the queries whose answers are missing: the tags, then what the first of them name.
-fn queries(image: &ImageRef, facts: &Facts) -> BTreeSet<FactQuery> {
-    if !facts.tags(image.repository()).answered() {
-        return BTreeSet::from([FactQuery::Tags(image.repository().to_owned())]);
-    }
-    let want = |one: TagCandidate| match one.by_digest() {
-        None => Some(FactQuery::Image(one.text.clone())).filter(|_| !facts.image(&one.text).answered()),
-        Some(text) => Some(FactQuery::ImageInfo(text.clone())).filter(|_| !facts.image_info(&text).answered()),
-    };
-    tags_of(image, facts).into_iter().take(LOOKED_UP).filter_map(want).collect()
 }

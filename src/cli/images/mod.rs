@@ -2,3 +2,5 @@
 
 pub(super) mod image_search;
 pub(super) mod inspect;
+pub(super) mod short_digests;
+mod tag_list;

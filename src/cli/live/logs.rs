@@ -40,7 +40,7 @@ pub async fn run(stage: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         }
     }
     let services = services.into_iter().map(|service| service.id.clone()).collect();
-    let request = LogRequest { services, since, follow: args.follow };
+    let request = LogRequest { services, since, tail: args.tail, follow: args.follow };
     let (sender, news) = mpsc::unbounded_channel();
     let docker = session.cluster.docker.clone();
     let reader = async move {

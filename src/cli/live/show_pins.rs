@@ -7,6 +7,7 @@ use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
 use pinnace_core::databases::Effort;
 use pinnace_core::export::{FixFormat, PermanentFix};
+use pinnace_core::plan::Scope;
 use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
 use pinnace_core::{export, pins, selector};
 
@@ -37,9 +38,9 @@ struct ShownService {
 pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let groups: Vec<GroupKey> = match group {
-        Some(name) => vec![selector::group(&world, name)?],
-        None => world.groups().map(|(key, _)| key.clone()).collect(),
+    let (groups, scope): (Vec<GroupKey>, Scope) = match group {
+        Some(name) => selector::target(&world, name).map(|(key, scope)| (vec![key], scope))?,
+        None => (world.groups().map(|(key, _)| key.clone()).collect(), Scope::Group),
     };
     let is_managed = |key: &GroupKey| key.kind == GroupKind::Database && groups.contains(key);
     super::databases::read(&session, &mut world, is_managed, Effort::Watch).await?;
@@ -52,7 +53,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
         }
         let doc = pins::read(&text);
         let pin = |(key, image): (&pins::PinScope, &str)| ShownPin { key: key.to_string(), image: image.to_owned() };
-        let services = world.members(&key).map(|service| {
+        let services = world.members(&key).filter(|service| scope.holds(service)).map(|service| {
             let mut covering: Vec<ShownPin> = doc.covering(&key, service).into_iter().map(pin).collect();
             covering.extend(
                 in_spec(service)
@@ -97,7 +98,7 @@ struct PermanentFixReport {
 pub async fn permanent(stage: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let group = selector::group(&world, group)?;
+    let (group, scope) = selector::target(&world, group)?;
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);
     super::returned::read(&session, &mut world, Some(&group)).await?;
     let mut facts = session.facts();
@@ -108,7 +109,7 @@ pub async fn permanent(stage: &CliContext, group: &str, json: bool) -> Result<Ex
         text: String::new(),
         notes: vec![format!("no pin is in force in {group}: nothing to make permanent")],
     };
-    let fix = export::of_pins(&group, &doc, &doc, &world, &facts).unwrap_or_else(nothing);
+    let fix = export::of_scope((&group, &scope), &doc, &world, &facts).unwrap_or_else(nothing);
     if json {
         session.out.json(&PermanentFixReport { group, fix });
         return Ok(Exit::Done);

@@ -28,18 +28,24 @@ pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool
     let session = Session::open(stage)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
-    let only = group.map(|name| selector::group(&world, name)).transpose()?;
+    let (only, scope) = group.map(|name| selector::target(&world, name)).transpose()?.unzip();
+    let is_shown = |service: &Service| {
+        only.as_ref()
+            .zip(scope.as_ref())
+            .is_none_or(|(only, scope)| GroupKey::of(service) == *only && scope.holds(service))
+    };
     let effort = if asks { Effort::Ask } else { Effort::Watch };
     databases::read(&session, &mut world, |group| only.as_ref().is_none_or(|only| only == group), effort).await?;
-    let returned = returned::read(&session, &mut world, only.as_ref()).await.unwrap_or_else(|failure| {
+    let mut returned = returned::read(&session, &mut world, only.as_ref()).await.unwrap_or_else(|failure| {
         session.out.note(&format!(
             "warning: whether something that was rolled back is back is not known: {}",
             failure.message
         ));
         BTreeMap::new()
     });
+    returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));
     let now = session.cluster.docker.clock().now();
-    let mut status = status(&session.name, &world, only.as_ref(), (&returned, now));
+    let mut status = status(&session.name, &world, is_shown, (&returned, now));
     let conditions = add_conditions(&session, &mut world, &mut status).await;
     if json {
         session.out.json(&status);
@@ -48,8 +54,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool
         hint_at_returned(&session, &status);
         unfinished(&session, &world, only.as_ref());
     }
-    let trouble =
-        world.services.values().filter(|service| only.as_ref().is_none_or(|only| GroupKey::of(service) == *only));
+    let trouble = world.services.values().filter(|service| is_shown(service));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());
     let is_blocked = world.degradation().is_some_and(|limit| limit.blocks_changes());
     let trouble = trouble || !returned.is_empty();
@@ -106,11 +111,11 @@ async fn add_conditions(session: &Session, world: &mut World, status: &mut Statu
     lines
 }
 
-/// Creates the status document of a cluster; `only` limits the services to one group.
+/// Creates the status document of a cluster.
 fn status(
     cluster: &str,
     world: &World,
-    only: Option<&GroupKey>,
+    is_shown: impl Fn(&Service) -> bool,
     (returned, now): (&BTreeMap<ServiceId, Returned>, Time),
 ) -> StatusOutput {
     let node = |node: &Node| StatusNode {
@@ -120,7 +125,7 @@ fn status(
         availability: node.availability.to_string(),
         conditions: Vec::new(),
     };
-    let shown = world.services.values().filter(|service| only.is_none_or(|only| GroupKey::of(service) == *only));
+    let shown = world.services.values().filter(|service| is_shown(service));
     let mut services: Vec<(HealthState, StatusService)> = shown
         .filter_map(|service| Some((service, world.health(&service.id)?)))
         .map(|(service, health)| {

@@ -5,6 +5,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, out};
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::journal::ExternalDeploy;
+use pinnace_core::plan::Scope;
 use pinnace_core::registry::Facts;
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
@@ -21,16 +22,18 @@ pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, j
     let session = Session::open(stage)?;
     session.warn_of_the_journal();
     let mut world = session.world().await?;
-    let groups: Vec<GroupKey> = match group {
-        Some(name) => vec![selector::group(&world, name)?],
-        None => world.groups().map(|(group, _)| group.clone()).collect(),
+    let groups: Vec<(GroupKey, Scope)> = match group {
+        Some(name) => vec![selector::target(&world, name)?],
+        None => world.groups().map(|(group, _)| (group.clone(), Scope::Group)).collect(),
     };
     let settled = session.config.settings.settle();
     let by = identity::operator();
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
-    for group in groups {
+    for (group, scope) in groups {
         learn(&session, &mut world, &group).await?;
-        let (found, unstable) = fresh(&world, &group, session.cluster.docker.clock().now(), settled, &by);
+        let (mut found, mut unstable) = fresh(&world, &group, session.cluster.docker.clock().now(), settled, &by);
+        found.retain(|seen| scope.names(&seen.member, &seen.service));
+        unstable.retain(|name| world.members(&group).any(|service| service.name == *name && scope.holds(service)));
         report.unstable.extend(unstable);
         if found.is_empty() {
             continue;

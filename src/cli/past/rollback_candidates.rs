@@ -5,7 +5,7 @@ use crate::cli::connect::session::Session;
 use crate::cli::out::{self, Out};
 use pinnace_core::history::{ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of};
 use pinnace_core::plan::SpecImage;
-use pinnace_core::registry::Facts;
+use pinnace_core::registry::{FEW_PULLS, Facts};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::{Time, age};
@@ -36,11 +36,15 @@ impl Candidates {
         session.cluster.learn(&unread, world, &mut facts).await?;
         let now = session.cluster.docker.clock().now();
         let list = |world: &World, facts: &Facts| earlier(world, group, &service, facts, now);
-        let asked = |facts: &Facts| {
-            let rows = list(world, facts).into_iter().take(LOOKED_UP);
-            rows.flat_map(|one| wants_of(&one, facts)).collect()
-        };
-        session.cluster.learn_all(&mut facts, asked).await;
+        // The first answers say whether the registry counts pulls.
+        for most in [FEW_PULLS, LOOKED_UP] {
+            let asked = |facts: &Facts| {
+                let rows = list(world, facts).into_iter().take(most).enumerate();
+                let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.places.image));
+                rows.flat_map(|(_, one)| wants_of(&one, facts)).collect()
+            };
+            session.cluster.learn_all(&mut facts, asked).await;
+        }
         Ok(Self { images: list(world, &facts), rows: revision_list(world, group, &service, &facts, now), facts })
     }
 

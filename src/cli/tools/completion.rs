@@ -9,6 +9,7 @@ use clap_complete::engine::{ArgValueCandidates, ArgValueCompleter, CompletionCan
 use clap_complete::env::CompleteEnv;
 
 use crate::cli::args::{Args, CompletionShell};
+use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::session::operator_credentials;
 use crate::cli::{Exit, Failure, Out, usage};
 use pinnace_core::image::ImageRef;
@@ -47,10 +48,22 @@ _pinnace_whole_words() {
     done
     local COMP_WORDS=("${words[@]}") COMP_CWORD=$current
     local word=${words[current]}
-    local typed=$2
+    local typed=${2//\\/} is_quoted=
+    [[ $word == [\'\"]* ]] && is_quoted=yes && word=${word:1}
+    word=${word//\\/}
     _clap_complete_pinnace "$1" "$word" "$3"
     local kept=${word%"$typed"}
     COMPREPLY=("${COMPREPLY[@]#"$kept"}")
+    # A name from the swarm must come back as one word, and as text.
+    for index in "${!COMPREPLY[@]}"; do
+        part=${COMPREPLY[index]}
+        if [[ -z $is_quoted ]]; then
+            [[ -n $part ]] && printf -v part %q "$part"
+            COMPREPLY[index]=${part/#\\~/\~}
+        elif [[ $part == *[\'\"\$\`\\!]* ]]; then
+            unset 'COMPREPLY[index]'
+        fi
+    done
 }
 complete -o nospace -o bashdefault -F _pinnace_whole_words pinnace
 "#;
@@ -83,10 +96,10 @@ fn command() -> Command {
 fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> Vec<CompletionCandidate> {
     let found = || {
         pinnace_engine::install_crypto();
-        let endpoint = EndpointInputs::from_env(typed("--host"), typed("--context")).endpoint().ok()?;
+        let endpoint = EndpointInputs::from_env(typed(["--host", "-H"]), typed(["--context", "-c"])).endpoint().ok()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
         runtime.block_on(async {
-            let docker = Docker::new(endpoint, true).ok()?;
+            let docker = ClusterEndpoint::from(endpoint).connect(true).ok()?;
             tokio::time::timeout(PATIENCE, names(docker)).await.ok()?
         })
     };
@@ -110,9 +123,9 @@ fn contexts() -> Vec<CompletionCandidate> {
 }
 
 /// Returns the value of a flag that is already on the command line.
-fn typed(flag: &str) -> Option<String> {
+fn typed(flag: [&str; 2]) -> Option<String> {
     let args: Vec<String> = std::env::args().collect();
-    args.iter().skip_while(|arg| *arg != flag).nth(1).cloned()
+    args.iter().skip_while(|arg| !flag.contains(&arg.as_str())).nth(1).cloned()
 }
 
 async fn groups_and_services(docker: Docker) -> Option<Vec<(String, String)>> {

@@ -3,6 +3,7 @@
 use std::io::Write as _;
 
 use serde::Serialize;
+use serde_json::json;
 
 use crate::cli::args::{CommonArgs, ConfigVerb, KeysArgs};
 use crate::cli::connect::clusters::ClusterEndpoint;
@@ -15,11 +16,11 @@ use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
 
 /// Runs a subcommand of `config`.
-pub fn run(stage: &CliContext, verb: ConfigVerb) -> Result<Exit, Failure> {
+pub fn run(stage: &CliContext, verb: ConfigVerb, json: bool) -> Result<Exit, Failure> {
     match verb {
-        ConfigVerb::Init => init(stage),
-        ConfigVerb::Check => check(stage),
-        ConfigVerb::Path => path(stage),
+        ConfigVerb::Init => init(stage, json),
+        ConfigVerb::Check => check(stage, json),
+        ConfigVerb::Path => path(stage, json),
     }
 }
 
@@ -27,7 +28,7 @@ fn no_home() -> Failure {
     usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
 }
 
-fn init(stage: &CliContext) -> Result<Exit, Failure> {
+fn init(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let file = config_file(&stage.common).ok_or_else(no_home)?;
     let shown = file.display();
     if stage.common.read_only {
@@ -44,44 +45,59 @@ fn init(stage: &CliContext) -> Result<Exit, Failure> {
     }
     let mut made = std::fs::File::create_new(&file).map_err(cannot)?;
     made.write_all(CONFIG_TEMPLATE.as_bytes()).map_err(cannot)?;
-    stage.out.line(&format!("wrote {shown}: every key is explained, and none is set"));
+    if json {
+        stage.out.json(&json!({ "configuration": shown.to_string() }));
+    } else {
+        stage.out.line(&format!("wrote {shown}: every key is explained, and none is set"));
+    }
     Ok(Exit::Done)
 }
 
-fn check(stage: &CliContext) -> Result<Exit, Failure> {
+fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&stage.common)?;
-    for warning in &warnings {
-        stage.out.line(&warning.to_string());
-    }
-    let endpoint = |one: &ClusterSettings| Some((clean(&one.name), ClusterEndpoint::configured(one).err()?));
-    let unusable: Vec<_> = config.settings.clusters.iter().filter_map(endpoint).collect();
-    for (name, fault) in &unusable {
-        stage.out.line(&format!("cluster {name} cannot be used: {fault}"));
-        stage.out.line(&format!("  hint: {}", fault.hint()));
-    }
     let file = config_file(&stage.common).ok_or_else(no_home)?;
-    let manifest = versions(&config.settings.manifest, Some(&file), CacheFolder::default()).check_file().err();
-    if let Some(why) = &manifest {
-        stage.out.line(&format!("the version manifest cannot be used: {why}"));
-        stage.out.line(
-            "  hint: correct `file` under `[manifest]`; a relative path starts at the configuration file's folder",
-        );
+    let endpoint = |one: &ClusterSettings| {
+        let fault = ClusterEndpoint::configured(one).err()?;
+        Some((format!("cluster {} cannot be used: {fault}", clean(&one.name)), fault.hint()))
+    };
+    let mut unusable: Vec<(String, String)> = config.settings.clusters.iter().filter_map(endpoint).collect();
+    if let Err(why) = versions(&config.settings.manifest, Some(&file), CacheFolder::default()).check_file() {
+        let hint = "correct `file` under `[manifest]`; a relative path starts at the configuration file's folder";
+        unusable.push((format!("the version manifest cannot be used: {why}"), hint.to_owned()));
     }
+    let mistakes = warnings.len() + unusable.len();
+    let exit = if mistakes == 0 { Exit::Done } else { Exit::Trouble };
+    if json {
+        let others = unusable.iter().map(|(message, hint)| json!({ "message": message, "hint": hint }));
+        let all: Vec<_> = warnings.iter().map(|warning| json!(warning)).chain(others).collect();
+        let (file, read_only) =
+            (file.exists().then(|| file.display().to_string()), config.settings.locked_by.is_some());
+        stage.out.json(&json!({ "configuration": file, "mistakes": all, "read_only": read_only }));
+        return Ok(exit);
+    }
+    warnings.iter().for_each(|warning| stage.out.line(&warning.to_string()));
+    unusable.iter().for_each(|(message, hint)| stage.out.line(&format!("{message}\n  hint: {hint}")));
     let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
     stage.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
-    let mistakes = warnings.len() + unusable.len() + usize::from(manifest.is_some());
     stage.out.line(&match (mistakes, &config.settings.locked_by) {
         (0, _) => "no mistakes".to_owned(),
         (count, Some(first)) => format!("{count} to correct; pinnace is read-only because of line {}", first.line),
         (count, None) => format!("{count} to correct; the other lines apply"),
     });
-    Ok(if mistakes == 0 { Exit::Done } else { Exit::Trouble })
+    Ok(exit)
 }
 
-fn path(stage: &CliContext) -> Result<Exit, Failure> {
+fn path(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let file = config_file(&stage.common).ok_or_else(no_home)?;
     let folder = config_folder().ok_or_else(no_home)?;
+    if json {
+        let [keymaps, themes, contracts] =
+            ["keymaps", "themes", "contracts"].map(|kind| folder.join(kind).display().to_string());
+        let (file, state) = (file.display().to_string(), state_folder().map(|state| state.display().to_string()));
+        stage.out.json(&json!({ "configuration": file, "keymaps": keymaps, "themes": themes, "contracts": contracts, "state": state }));
+        return Ok(Exit::Done);
+    }
     let exists = |path: &std::path::Path| if path.exists() { "" } else { "does not exist" }.to_owned();
     let mut rows = vec![vec!["configuration".to_owned(), file.display().to_string(), exists(&file)]];
     rows.extend(["keymaps", "themes", "contracts"].map(|kind| {

@@ -8,18 +8,16 @@ use crate::cli::{Exit, Failure, usage};
 use crate::console::replay;
 use crate::console::screen_recording::ScreenRecording;
 use pinnace_core::name_list::plural;
-use pinnace_engine::private_files::read_file;
-
-/// The size of the largest recording that is read.
-const LARGEST: u64 = 1_000_000_000;
+use pinnace_core::saved_text::decode_lossy;
+use pinnace_engine::text_files::{FileKind, name_of, read_file};
 
 /// Plays what can be read of a recording.
 pub async fn run(out: &Out, file: &Path) -> Result<Exit, Failure> {
-    let name = file.display();
+    let name = name_of(file);
     let refused = |why: String| usage(format!("cannot play {name}: {why}"), "record one with `pinnace --record FILE`");
+    let bytes = read_file(file, FileKind::Recording).map_err(|error| refused(error.to_string()))?;
     // The last line of a killed console may end within a character.
-    let text = read_file(file, LARGEST).map_err(|error| refused(error.to_string()))?;
-    let recording = ScreenRecording::read(&String::from_utf8_lossy(&text)).map_err(refused)?;
+    let recording = ScreenRecording::read(&decode_lossy(bytes)).map_err(refused)?;
     let (count, first) = (recording.unreadable.len(), recording.unreadable.first().copied().unwrap_or_default());
     if recording.events.is_empty() {
         return Err(refused("it has no frames".to_owned()));

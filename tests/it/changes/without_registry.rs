@@ -1,5 +1,5 @@
-//! Tests on a real swarm: a rollback to an earlier digest while its registry is stopped, and
-//! drift by `docker service update`.
+//! Tests on a real swarm: a rollback to an earlier digest while its registry is stopped, images that are in no registry,
+//! credentials that have expired, and drift by `docker service update`.
 
 use std::process::Command;
 use std::time::Duration;
@@ -67,4 +67,69 @@ fn drift_by_docker_service_update_is_flagged_within_two_seconds() {
     program.run(&["apply", &group.text, "--drift", "--settle", "0", "--json"]).exit(0);
     assert_eq!(lab.engine(1).image(service), old.pinned());
     terminal.wait("the row without its mark", SOON, |text| text.contains("1 shown") && !text.contains("  drift "));
+}
+
+fn docker(lab: &Lab, line: &str) {
+    let host = format!("unix://{}", lab.socket(1).display());
+    let done = Command::new("sh").args(["-ec", line]).env("DOCKER_HOST", host).output().unwrap();
+    assert!(done.status.success(), "{line}: {done:?}");
+}
+
+#[test]
+fn images_that_were_built_on_the_node_are_pinned_restarted_and_restored() {
+    let Some(lab) = Lab::get() else { return };
+    let built = |tag: &str| format!("{}/it/built:{tag}", lab.registry);
+    for (tag, behaviour) in [("1", "sleep"), ("2", "sleep"), ("bad", "exit:1")] {
+        let source = lab.push(&format!("it/source:{tag}"), behaviour, &["--label", &format!("tag={tag}")]).text;
+        docker(&lab, &format!("docker pull -q {source}; docker tag {source} {}", built(tag)));
+    }
+    let group = Group::new(&lab, "stack", |name| {
+        let mut spec = crate::lab::part(name, "app", &built("1"), 1);
+        spec["TaskTemplate"]["Placement"] = serde_json::json!({ "Constraints": ["node.hostname==node-1"] });
+        vec![spec]
+    });
+    group.wait_until_up();
+    let (program, service) = (lab.program(1), group.services[0].as_str());
+    let after_one_acknowledgement = |args: &[&str], image: &str| {
+        let said = program.run(&[args, &["--settle", "1", "--ack"]].concat()).exit(3);
+        assert!(said.out.contains("warning not-verified") && said.out.contains("node-1"), "{said:?}");
+        program.run(&[args, &["--settle", "1", "--unverified"]].concat()).exit(0);
+        assert_eq!(lab.engine(1).image(service), image);
+    };
+    let typo = program.run(&["apply", service, "--pin", &built("3"), "--ack", "--unverified"]).exit(1);
+    assert!(typo.out.contains("error image-not-found"), "its only node does not have it: {typo:?}");
+    after_one_acknowledgement(&["redeploy", service], &built("1"));
+    let id = lab.engine(1).get(&format!("/images/{}/json", built("2")))["Id"].as_str().unwrap().to_owned();
+    after_one_acknowledgement(&["apply", service, "--pin", &id], &id);
+    after_one_acknowledgement(&["apply", service, "--pin", &built("2")], &built("2"));
+    lab.engine(1).set_image(service, &built("bad"));
+    wait_for("a failed task", 60, || lab.engine(1).describe_tasks(service).contains("non-zero exit").then_some(()));
+    after_one_acknowledgement(&["rollback", service], &built("2"));
+}
+
+#[test]
+fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
+    let Some(lab) = Lab::get() else { return };
+    let path = format!("{}/it/{}", lab.auth_registry, crate::lab::name("expired"));
+    let image = |tag: &str| {
+        crate::lab::Image::push(&format!("{path}:{tag}"), "sleep", &["--label", &format!("of={path}{tag}")])
+    };
+    let (first, second) = (image("1"), image("2"));
+    let group = Group::stack(&lab, &[("app", &lab.push("it/expired:0", "sleep", &[]).text)]);
+    let (program, service) = (lab.program(1), group.services[0].as_str());
+    let var = |name: &str| std::env::var(name).unwrap();
+    program.login(&lab.auth_registry, &var("PINNACE_LAB_AUTH_USER"), &var("PINNACE_LAB_AUTH_PASSWORD"));
+    let apply = |image: &str, more: &[&str]| {
+        program.run(&[&["apply", service, "--pin", image, "--settle", "0"], more].concat())
+    };
+    apply(&first.text, &["--ack"]).exit(0);
+    let expired = lab.program(1);
+    expired.login(&lab.auth_registry, "jo", "expired");
+    let config = expired.home().join(".docker");
+    docker(&lab, &format!("docker --config {} service update -d --with-registry-auth {service}", config.display()));
+    apply(&second.text, &["--ack"]).exit(1);
+    let said = apply(&second.text, &["--dry-run"]);
+    assert!(said.out.contains("warning stored-login") && said.out.contains("pinnace last sent some on 20"), "{said:?}");
+    let said = apply(&second.text, &["--ack", "--send-credentials"]).exit(0);
+    assert!(!said.out.contains("stored-login"), "{said:?}");
 }

@@ -208,6 +208,7 @@ fn cluster(sim: &Arc<Sim>) -> Cluster {
         cache: None,
         limits: RegistryLimits::default(),
         user_agent: String::new(),
+        ..ConnectionPolicy::default()
     };
     let docker = Docker::new(Endpoint { name: "prod".to_owned(), host }, false).unwrap();
     Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()))

@@ -1,54 +1,11 @@
 //! Standard output that cannot be written, with the built program on a simulated swarm.
 
 use std::fs::File;
-use std::process::{Command, Stdio};
-use std::sync::Arc;
+use std::process::Stdio;
 
-use swarm_sim::{Scenario, ServerKind, Sim, listen_unix, outside};
-use tempfile::TempDir;
-use tokio::runtime::Runtime;
-
-const WORLD: &str = r#"
-[[node]]
-name = "m1"
-manager = true
-[[registry]]
-name = "r.example:5000"
-[[image]]
-ref = "r.example:5000/app:1"
-[[service]]
-image = "r.example:5000/app:1"
-each = [{ name = "shop_a", stack = "shop", replicas = 3 }, { name = "shop_b", stack = "shop", replicas = 3 }]
-"#;
-
-/// A home folder with the socket of a simulated swarm.
-struct Machine {
-    sim: Arc<Sim>,
-    home: TempDir,
-    _runtime: Runtime,
-}
+use super::machine::Machine;
 
 impl Machine {
-    fn start() -> Self {
-        let (runtime, home) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
-        let sim = runtime.block_on(async {
-            let sim = Sim::start(Scenario::read(WORLD).unwrap().world(outside()).unwrap().0, 1.0);
-            listen_unix(Arc::clone(&sim), ServerKind::Engine(None), &home.path().join("engine")).unwrap();
-            sim
-        });
-        Self { sim, home, _runtime: runtime }
-    }
-
-    /// Runs a line of the shell, in which `$0` is the program; returns exit code and standard error.
-    fn run(&self, line: &str, stdout: impl Into<Stdio>) -> (Option<i32>, String) {
-        let home = self.home.path();
-        let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", line, env!("CARGO_BIN_EXE_pinnace")]).current_dir(home).env_clear().env("HOME", home);
-        shell.env("DOCKER_HOST", format!("unix://{}", home.join("engine").display()));
-        let ended = shell.stdin(Stdio::null()).stdout(stdout).output().unwrap();
-        (ended.status.code(), String::from_utf8_lossy(&ended.stderr).into_owned())
-    }
-
     fn replicas(&self) -> [Option<u64>; 2] {
         ["shop_a", "shop_b"].map(|name| {
             self.sim

@@ -114,6 +114,7 @@ async fn inspect(sim: &Arc<Sim>, args: &[&str], engine: bool) -> Said {
         cache: None,
         limits: RegistryLimits::default(),
         user_agent: String::new(),
+        ..ConnectionPolicy::default()
     };
     let cluster = Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()));
     let home = tempfile::tempdir().unwrap();

@@ -1,5 +1,6 @@
 //! The registry client, on real and simulated registries.
 
+mod companies;
 mod inspect;
 mod registry;
 mod registry_lab;

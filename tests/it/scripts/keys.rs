@@ -47,7 +47,7 @@ impl Desk {
 
     /// Opens a console on several clusters with their names.
     pub(super) fn over(given: &[(&str, &TestContext)], size: (u16, u16), text: &str) -> Self {
-        let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
+        let texts = ConfigTexts { settings: Some(SourceText::new("config.toml", text)), ..ConfigTexts::default() };
         let (config, warnings): (Config, _) = load(&texts);
         assert!(warnings.is_empty() || config.settings.locked_by.is_some(), "{warnings:?}");
         let settings = config.settings.clone();

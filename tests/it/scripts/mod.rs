@@ -200,6 +200,7 @@ fn with_registries(docker: Docker, sim: &Arc<Sim>) -> Cluster {
         cache: None,
         limits: RegistryLimits::default(),
         user_agent: String::new(),
+        ..ConnectionPolicy::default()
     };
     Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()))
 }

@@ -5,11 +5,20 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ProbeAnswer;
+use crate::id::ServiceId;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
 
 /// The longest time over which log lines are counted.
 const WINDOW: Duration = Duration::from_secs(300);
+
+/// The time after a task's start whose log lines are not counted, in milliseconds.
+const START_MILLIS: i64 = 2000;
+
+/// Says that more tasks are new than were to go first.
+pub fn describe_spread(new: u64, planned: u64) -> String {
+    format!("{new} tasks are new, not {planned}: an election, a drain, a crash or another client's edit moved more")
+}
 
 /// A table, and what the new task said last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +26,16 @@ pub struct Comparison {
     /// What is compared, its value in the new tasks, and in the old ones.
     pub rows: Vec<[String; 3]>,
     pub last_lines: Vec<String>,
+}
+
+/// What is needed to compare the tasks of a held step.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ComparisonQuery {
+    pub service: ServiceId,
+    /// The number of tasks that were to go first.
+    pub(crate) canaries: u64,
+    pub(crate) has_health_check: Option<bool>,
+    pub(crate) has_probe: bool,
 }
 
 /// The log of one task, in figures.
@@ -67,7 +86,10 @@ impl Side {
             }
         };
         let earliest = Time(now.0 - i64::try_from(WINDOW.as_millis()).unwrap_or(0));
-        ([side(true), side(false)], began.unwrap_or(earliest).max(earliest))
+        // The old tasks wrote what a start writes long ago.
+        let new = tasks.iter().filter(|task| task.state == TaskState::Running && service.is_up_to_date(task));
+        let started = new.filter_map(|task| task.since).max().map(|since| Time(since.0 + START_MILLIS).min(now));
+        ([side(true), side(false)], started.or(began).unwrap_or(earliest).max(earliest))
     }
 
     fn rate(&self, count: impl Fn(&LogCount) -> u32) -> String {
@@ -84,9 +106,9 @@ impl Side {
 
 impl Comparison {
     /// Compares the sides. A task runs only once its health check has passed.
-    pub fn of(sides: &[Side; 2], has_health_check: Option<bool>, last_lines: Vec<String>) -> Self {
+    pub fn of(sides: &[Side; 2], asked: &ComparisonQuery, last_lines: Vec<String>) -> Self {
         let row = |name: &str, value: &dyn Fn(&Side) -> String| [name.to_owned(), value(&sides[0]), value(&sides[1])];
-        let health = |side: &Side| match (side.starting, has_health_check) {
+        let health = |side: &Side| match (side.starting, asked.has_health_check) {
             (1.., _) => format!("{} not up", side.starting),
             (0, Some(true)) => "healthy".to_owned(),
             (0, Some(false)) => "up, no check".to_owned(),
@@ -98,14 +120,18 @@ impl Comparison {
             row("restarts", &|side| side.restarts.to_string()),
             row("health", &health),
         ];
-        rows.extend((!sides[0].answers.is_empty()).then(|| row("probe", &Side::probe)));
+        rows.extend(asked.has_probe.then(|| row("probe", &Side::probe)));
         rows.push(row("log lines a minute, each", &|side| side.rate(|log| log.lines)));
         rows.push(row("on the error stream", &|side| side.rate(|log| log.errors)));
+        let new = (sides[0].running.len() + sides[0].starting) as u64;
+        if new > asked.canaries {
+            rows.push([describe_spread(new, asked.canaries), String::new(), String::new()]);
+        }
         Self { rows, last_lines }
     }
 
     /// Returns the rows as aligned lines.
     pub fn lines(&self) -> impl Iterator<Item = String> {
-        self.rows.iter().map(|[name, new, old]| format!("{name:<26}{new:<14}{old}"))
+        self.rows.iter().map(|[name, new, old]| format!("{name:<26}{new:<14}{old}").trim_end().to_owned())
     }
 }

@@ -48,6 +48,8 @@ pub const MEDDLED: &str = "another client edited other parts of it meanwhile";
 /// `engine_goes_back` if the service's update policy would roll back automatically.
 pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
     let parts = match service.previous_differs.as_slice() {
+        // That is what a hold's own posts change, and they have replaced the spec before the edit.
+        [only] if only.path == "/UpdateConfig" => String::new(),
         [] => String::new(),
         parts => {
             let names: Vec<_> = parts.iter().map(|part| part.path.trim_start_matches('/')).collect();

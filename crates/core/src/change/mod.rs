@@ -16,7 +16,7 @@ mod verdict;
 
 pub use crate::journal::HoldState;
 pub use choice_descriptions::{CommandContext, contradiction_note, offer};
-pub use comparison::{Comparison, LogCount, Side};
+pub use comparison::{Comparison, ComparisonQuery, LogCount, Side, describe_spread};
 pub use conflict_descriptions::{MEDDLED, OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
 pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCommand, StepPhase, TaskLine, WAITS};
 pub use external_edits::{contradicted, edited_by_others, has_target};

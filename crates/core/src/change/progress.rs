@@ -153,6 +153,11 @@ impl Progress {
         self.steps.get(step).map_or(HoldState::None, |step| step.hold)
     }
 
+    /// Returns whether a rollback would undo more than the canary.
+    pub fn carries_beside_hold(&self) -> bool {
+        (0..self.steps.len()).any(|at| self.carries(at) && self.held() != Some(at))
+    }
+
     /// Returns the step that is on its way forward, and whose hold is not released.
     pub fn held(&self) -> Option<usize> {
         self.steps.iter().position(|step| step.hold.stands() && step.state == StepState::Updating)

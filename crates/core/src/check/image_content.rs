@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::contract::{PlatformImage, violations};
 use crate::finding::{Code, Finding, Severity};
-use crate::image::{Digest, ImageRef};
+use crate::image::ImageRef;
 use crate::problem::Problem;
 use crate::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, ImageInfo, base_verdict};
 use crate::swarm::Service;
@@ -18,7 +18,14 @@ const TITLE: &str = "org.opencontainers.image.title";
 /// Command and base image are checked only once the image's description is known.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = contract(case, case.image_info());
-    let Some(about) = case.image_info() else { return found };
+    let Some(about) = case.image_info() else {
+        found.extend(why_undescribed(case).map(|why| {
+            let message =
+                format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
+            case.all(Severity::Info, Code::NotChecked, message).hint("`pinnace inspect IMAGE` says what is in the way")
+        }));
+        return found;
+    };
     found.extend(no_command(case, about));
     found.extend(case.each(|service| outdated(case.image, about, base_named(case, service).as_deref(), case.facts)));
     found
@@ -77,16 +84,20 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
     found
 }
 
+/// Returns why an image that exists has no description.
+fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
+    let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
+    if *via != FactSource::Registry {
+        return Some("only the engine gets an answer from the registry".to_owned());
+    }
+    let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
+    Some(why.sentence(&case.image.host, "description of it"))
+}
+
 /// Warns that a contract was not checked: the image exists, but the registry does not describe it. An
 /// operator who sets a contract must learn that it was skipped.
 fn unjudged(case: &ImageCheckInput<'_>, name: &str) -> Option<FindingWithoutSubject> {
-    let fact = case.facts.image(&case.image.text);
-    let told = |digest: &Digest| case.facts.image_info(&case.image.by_digest(digest)).failed().is_some();
-    let lost = match fact {
-        Fact::Known { value, via, .. } => *via != FactSource::Registry || told(&value.digest),
-        _ => false,
-    };
-    lost.then(|| {
+    why_undescribed(case).map(|_| {
         let message = format!("could not check contract {name}: the registry does not describe the image");
         let hint = "log in, make the registry reachable from here, or remove `contract`";
         FindingWithoutSubject::new(Severity::Warning, Code::ContractBroken, message, hint)

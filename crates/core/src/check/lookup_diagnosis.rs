@@ -21,7 +21,7 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     let host = &image.host;
     let cause = why.sentence(host, &format!("`{}` of `{}`", image.wanted(), image.path));
     let code = match why {
-        LookupError::NotFound => Code::NotFound,
+        LookupError::NotFound | LookupError::ImageId => Code::NotFound,
         LookupError::NoCredentials | LookupError::Credentials { .. } => Code::NoCredentials,
         _ if why.concerns_login() || why.is_blocked() => Code::Denied,
         LookupError::Unreachable(_) => Code::Unreachable,

@@ -6,6 +6,7 @@ mod failures;
 pub mod image_check_input;
 mod image_content;
 mod images_by_pin;
+pub(crate) mod local_images;
 mod lookup_diagnosis;
 mod pin_text;
 pub mod planned_update;
@@ -118,6 +119,7 @@ pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> 
             let by = ImageCheckReason::Pin(doc);
             let case = ImageCheckInput { group, services: wish.services.clone(), world, facts, image, by };
             for service in &wish.services {
+                wants.extend(local_images::queries(&case, service));
                 wants.extend(versions::queries(&case, service));
                 wants.extend(data_step::queries_beyond_tags(&case, service));
             }
@@ -165,7 +167,7 @@ pub fn images<'a>(
 /// used if the image names none.
 fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
-    if image.tag.is_none() && image.digest.is_none() {
+    if image.tag.is_none() && image.digest.is_none() && !image.is_id() {
         return wants;
     }
     wants.insert(FactQuery::Image(image.text.clone()));
@@ -194,7 +196,8 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Engine(text) => facts.engine(text).answered(),
         FactQuery::Versions => facts.versions().answered(),
         FactQuery::Login(host) => facts.login(host).answered(),
-        FactQuery::Secret { .. } => facts.exists(want).answered(),
+        FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => facts.exists(want).answered(),
+        FactQuery::Comparison(query) => facts.comparison(query).is_some(),
         FactQuery::Database(query) => facts.database(query).is_some(),
         FactQuery::Tasks(_)
         | FactQuery::Record(_)

@@ -20,7 +20,10 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         }
         Fact::Failed { why, .. } => {
             let said = failure(case.image, why, case.ran_here());
-            vec![case.all(said.severity, said.code, said.message).hint(said.hint)]
+            let local = |service: &Service| {
+                super::local_images::assess(case, service).filter(|_| said.severity == Severity::Error)
+            };
+            case.each(|service| local(service).or_else(|| Some(said.clone())))
         }
         Fact::Known { value, .. } => {
             value.platforms.as_deref().map_or_else(|| vec![unknown(case)], |known| platform_findings(case, known))

@@ -1,12 +1,12 @@
 //! Rollbacks to an image that its registry does not verify: allowed for a digest that ran here, after a
 //! separate acknowledgement (`!`, `--unverified`).
 
+use super::local_images::where_it_ran;
 use super::lookup_diagnosis::failure;
 use crate::check::image_check_input::{FindingWithoutSubject, ImageCheckInput};
 use crate::finding::{Code, Severity};
-use crate::history::{describe, landings, ran_here};
+use crate::history::{landings, ran_here};
 use crate::image::ImageRef;
-use crate::plan::CandidateNode;
 use crate::registry::LookupError;
 use crate::swarm::Service;
 
@@ -14,11 +14,14 @@ use crate::swarm::Service;
 ///
 /// A digest that ran here needs no registry: nodes that ran it have it cached. The result is then a warning
 /// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
-/// task must have run it. An image that never ran here, and a reference by tag only, stay an error.
+/// task must have run it. A digest that never ran here stays an error.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {
         return said;
+    }
+    if let Some(local) = super::local_images::assess(case, service) {
+        return local;
     }
     let lands = landings(case.world, case.group, service, &case.image.text);
     let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
@@ -26,24 +29,17 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     if !ran || (*why == LookupError::NotFound && !cached) {
         return said;
     }
-    let message = format!("{}; {}", reason(case.image, why), told_of(&lands, case));
-    let hint = "press `!` (`--unverified`) to roll back without the registry: nodes without the cached image cannot \
+    let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
+    let hint = "press `!` (`--unverified`) to go on without the registry: nodes without the cached image cannot \
                 start it";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
-}
-
-fn told_of(lands: &[CandidateNode], case: &ImageCheckInput<'_>) -> String {
-    // Findings are compared for equality, so a finding must not contain an age; the plan shows the age on
-    // its own line.
-    let lands: Vec<CandidateNode> = lands.iter().map(|land| CandidateNode { until: None, ..land.clone() }).collect();
-    describe(&lands, case.world.heard.unwrap_or_default())
 }
 
 /// Explains in one clause why the registry does not verify an image.
 pub fn reason(image: &ImageRef, why: &LookupError) -> String {
     let host = &image.host;
     match why {
-        LookupError::NotFound => format!("{host} no longer has it"),
+        LookupError::NotFound if image.digest.is_some() => format!("{host} no longer has it"),
         _ => why.sentence(host, "such image"),
     }
 }

@@ -9,7 +9,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::drift;
 use crate::image::{ImageRef, apart};
 use crate::pins::PinDoc;
-use crate::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo};
+use crate::registry::{Fact, FactQuery, FactSource, Facts, ImageInfo, LookupError};
 use crate::swarm::{GroupKey, Service, ServiceMode, is_postgres};
 use crate::world::World;
 
@@ -64,6 +64,22 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
     found.extend(world.members(group).filter_map(|service| removed_secrets::check(service, world, facts)));
     found.extend(manifest_old(facts));
     found
+}
+
+/// Returns a warning for each image that a group runs and that could not be looked up.
+pub fn unchecked(group: &GroupKey, world: &World, facts: &Facts) -> Vec<Finding> {
+    let unchecked = |service: &Service| {
+        let image = ImageRef::parse(service.image()).ok()?;
+        let why = facts
+            .image(image.without_digest())
+            .failed()
+            .filter(|why| !matches!(why, LookupError::NotFound | LookupError::ImageId))?;
+        let message =
+            format!("{} was not checked: {}", image.without_digest(), why.sentence(&image.host, "such image"));
+        let finding = Finding::new(Severity::Warning, Code::NotChecked, crate::swarm::member_of(service), message);
+        Some(finding.hint(why.hint(&image.host)).on([service.name.clone()]))
+    };
+    world.members(group).filter(|service| runs(service)).filter_map(unchecked).collect()
 }
 
 /// Returns a running image without its digest, if its tag names another image now.

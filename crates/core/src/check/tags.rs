@@ -11,7 +11,7 @@ use crate::swarm::Service;
 /// Reports a reference with neither tag nor digest.
 pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let image = case.image;
-    if image.tag.is_some() || image.digest.is_some() {
+    if image.tag.is_some() || image.digest.is_some() || image.is_id() {
         return None;
     }
     let message = format!("image \"{}\" names neither a tag nor a digest", image.text);

@@ -17,7 +17,7 @@ use crate::id::ServiceId;
 use crate::image::ImageRef;
 use crate::pins;
 use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, effective};
-use crate::plan::{Plan, PlanKind, Step, StepAction};
+use crate::plan::{Plan, PlanKind, Scope, Step, StepAction};
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
@@ -80,7 +80,20 @@ impl PermanentFix {
 /// Creates the fix for a pin document: the one in force, or an edited one with `before` as the one
 /// in force. It also keeps what rollbacks restored in the group. `None` if there is neither.
 pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
-    FixInput { group, doc, before, units: &[], restored: returned::restored(world, group), world, facts }.fix()
+    let restored = returned::restored(world, group);
+    FixInput { group, scope: &Scope::Group, doc, before, units: &[], restored, world, facts }.fix()
+}
+
+/// Creates the fix for the pins in force like [`of_pins`], for some services of the group.
+pub fn of_scope(
+    (group, scope): (&GroupKey, &Scope),
+    doc: &PinDoc,
+    world: &World,
+    facts: &Facts,
+) -> Option<PermanentFix> {
+    let mut restored = returned::restored(world, group);
+    restored.retain(|id, _| world.services.get(id).is_some_and(|service| scope.holds(service)));
+    FixInput { group, scope, doc, before: doc, units: &[], restored, world, facts }.fix()
 }
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
@@ -94,12 +107,14 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
         Some((placed.image.service.clone(), Restored { image: None, parts: vec![placed.image.restored_parts()?] }))
     });
     let (group, units) = (&plan.group, &plan.steps);
-    FixInput { group, doc: &doc, before: &before, units, restored: parts.collect(), world, facts }.fix()
+    FixInput { group, scope: &Scope::Group, doc: &doc, before: &before, units, restored: parts.collect(), world, facts }
+        .fix()
 }
 
 /// The input of a fix; `units` is empty unless it is made for a plan.
 struct FixInput<'a> {
     group: &'a GroupKey,
+    scope: &'a Scope,
     doc: &'a PinDoc,
     before: &'a PinDoc,
     units: &'a [Step],
@@ -129,7 +144,7 @@ impl<'a> FixInput<'a> {
     fn fix(&self) -> Option<PermanentFix> {
         let (mut kept, mut notes) = (Vec::new(), Vec::new());
         let mut out: Vec<(&'static str, Vec<String>)> = Vec::new();
-        for service in self.world.members(self.group) {
+        for service in self.world.members(self.group).filter(|service| self.scope.holds(service)) {
             match self.kept(service) {
                 Ok(one) => kept.push(one),
                 Err(Omission::Unwished) => {}

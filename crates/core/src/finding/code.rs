@@ -452,10 +452,20 @@ codes! {
         "Mend the label, or plan with another `--probe`, or `--probe off`.";
         "Docker Engine 28.5, measured";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
-        "The registry does not verify an image that a service rolls back to. It ran here, so nodes that ran it may have it cached.";
+        "No registry verifies the image. It is a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";
         "ghcr.io cannot be reached: connection refused; starts on host-2, where the image ran: likely still cached";
-        "Press `!` in the plan, or use `--unverified`, to roll back without the registry; `w` and `--ack` do not accept it.";
+        "Press `!` in the plan, or use `--unverified`, to go on without the registry; `w` and `--ack` do not accept it.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
+    NotChecked = "not-checked", "warning about what runs, else info":
+        "A check could not be made, because the registry did not answer pinnace or did not describe the image.";
+        "ghcr.io/acme/api:2.8 was not checked: ghcr.io accepts no more requests for now";
+        "Follow the hint about the registry, and check again.";
+        "the engine's `/distribution` gives only digest and platforms";
+    StoredLogin = "stored-login", "warning; info in a rollback":
+        "A service keeps the credentials that it was given, also after they expire. Its newest pull failed for an image that needs a login and that your login gets.";
+        "its stored credentials for ghcr.io seem refused: a node could not pull api:2.9, which your login gets";
+        "Choose `use my login` in the plan, or use `--send-credentials`; `--keep-credentials` leaves them without this warning.";
+        "Amazon ECR, private registry authentication: a token is valid for 12 hours";
     TaskLost = "task-lost", "warning":
         "A drain stops a task that the engine does not replace, also not when the node is active again: its restart condition is `none`, or its restarts are used up. The engine reports no error.";
         "restart condition `none`: the engine does not replace it";

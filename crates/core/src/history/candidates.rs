@@ -376,7 +376,7 @@ impl RunEvidence {
         };
         let digest = digest_of(text);
         let nodes = match &digest {
-            Some(digest) => ran_on(world, group, digest, did_run).into_keys().collect(),
+            Some(digest) => ran_on(world, group, digest.as_str(), did_run).into_keys().collect(),
             None => hosts(world, service, &tasks),
         };
         RollbackCandidate {
@@ -405,9 +405,9 @@ impl RollbackCandidate {
     /// first digits of the digest, at least four (`@1f2e3d4c`).
     pub(crate) fn is_meant(&self, text: &str) -> bool {
         let image = &self.places.image;
-        if let Some(start) = text.strip_prefix('@') {
-            let hex = self.digest.as_ref().and_then(|digest| digest.as_str().strip_prefix("sha256:"));
-            return start.len() >= 4 && hex.is_some_and(|hex| hex.starts_with(start));
+        if let Some((name, start)) = crate::image::with_short_digest(text).filter(|(name, _)| !name.contains('@')) {
+            let is_named = name.is_empty() || crate::image::is_shown_as(image, name);
+            return is_named && self.digest.as_ref().is_some_and(|digest| digest.begins_with(start));
         }
         let read = ImageRef::parse(image).ok();
         let tag = read.as_ref().and_then(|image| image.tag.as_deref());

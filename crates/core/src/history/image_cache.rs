@@ -18,12 +18,17 @@ use crate::world::World;
 /// known to have been there. Empty for an image without a digest, because the image that its tag named at that time is
 /// unknown.
 pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
-    let Some(digest) = digest_of(image) else { return Vec::new() };
-    let mut had =
-        ran_on(world, group, &digest, |task, service, now| task.had_its_image() || did_run(task, service, now));
+    if digest_of(image).is_none() { Vec::new() } else { nodes_by_text(world, group, service, image) }
+}
+
+/// Returns the nodes like [`landings`], also for an image without a digest: they had an image of this name.
+pub(crate) fn nodes_by_text(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
+    let digest = digest_of(image);
+    let end = digest.as_ref().map_or(image, Digest::as_str);
+    let mut had = ran_on(world, group, end, |task, service, now| task.had_its_image() || did_run(task, service, now));
     let names = NodeNames::new(world.nodes.values());
     // A console remembers the tasks that the engine forgot.
-    for (node, seen) in world.nodes_with_image(digest.as_str()) {
+    for (node, seen) in world.nodes_with_image(end) {
         had.entry(names.of(node)).or_insert(Some(seen));
     }
     let all = world.candidates(service);
@@ -47,18 +52,18 @@ pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image
     nodes
 }
 
-/// Returns the names of the nodes on which a task with an image of this digest passes `counts`, in any service, each with
+/// Returns the names of the nodes on which a task with an image of this digest, or this text, passes `counts`, in any service, each with
 /// the time of its end; `None` if it runs there now or the time is not known.
 ///
 /// Records hold host names only, so they prove nothing about nodes that share one.
 pub(crate) fn ran_on(
     world: &World,
     group: &GroupKey,
-    digest: &Digest,
+    digest: &str,
     counts: impl Fn(&Task, &Service, Time) -> bool,
 ) -> BTreeMap<String, Option<Time>> {
     // Called for many tasks: comparing the end of the text is cheaper than parsing it.
-    let is = |image: &str| image.ends_with(digest.as_str());
+    let is = |image: &str| image.strip_suffix(digest).is_some_and(|name| name.is_empty() || name.ends_with('@'));
     let mut found: BTreeMap<String, Option<Time>> = BTreeMap::new();
     let mut note = |host: &str, until: Option<Time>| {
         let known = found.entry(host.to_owned()).or_insert(until);
@@ -194,7 +199,10 @@ mod tests {
             let lands = landings(&world, &group, &service, &image("1"));
             assert_eq!(lands.iter().map(|land| land.ran).collect::<Vec<_>>(), [true, false]);
         }
-        assert!(ran_on(&world, &group, &digest_of(&image("1")).unwrap(), did_run).is_empty(), "it may never have run");
+        assert!(
+            ran_on(&world, &group, digest_of(&image("1")).unwrap().as_str(), did_run).is_empty(),
+            "it may never have run"
+        );
     }
 
     #[test]
@@ -226,7 +234,7 @@ mod tests {
             tale.seen();
             tale.change(10, &pinned("1"), StepState::Done, None);
             let digest = digest_of(&pinned("1")).unwrap();
-            let on: Vec<String> = ran_on(&tale.world, &tale.group, &digest, did_run).into_keys().collect();
+            let on: Vec<String> = ran_on(&tale.world, &tale.group, digest.as_str(), did_run).into_keys().collect();
             assert_eq!(on, ran, "{constraint}");
         }
     }

@@ -29,6 +29,7 @@ pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) ->
         return ImageMatch::Unknown("its image reference is malformed".to_owned());
     };
     let done = match subject {
+        SearchSubject::DigestStart(start) => has_digest_start(start, &image, facts),
         SearchSubject::Digest(wanted) => has_digest(wanted, &image, facts),
         SearchSubject::Image(wanted) => is_named(wanted, &image, facts),
         SearchSubject::Base(base) => is_built_on(base, &image, facts),
@@ -96,6 +97,16 @@ fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
         Err(ImageMatch::Unknown(_)) if facts.is_gone(&image.by_digest(wanted)) => Ok(ImageMatch::No),
         Err(open) => Err(open),
     }
+}
+
+/// Compares by the beginning of a digest. No registry can be asked for that, so an index above the image is not found.
+fn has_digest_start(start: &str, image: &ImageRef, facts: &Facts) -> MatchResult {
+    let digest = digest_of(image)?;
+    if digest.begins_with(start) {
+        return Ok(ImageMatch::Yes(String::new()));
+    }
+    let runs = resolved(&image.by_digest(digest), image, facts)?;
+    Ok(decided(runs.children.iter().any(|child| child.begins_with(start)), "its index lists this digest"))
 }
 
 /// Compares by name. Other tags of the repository, and other repositories, match if they have the image that the tag names now.

@@ -264,6 +264,8 @@ fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> N
 pub enum SearchSubject {
     /// An image by its digest: that of an index, or of one of its images.
     Digest(Digest),
+    /// An image by the first digits of its digest, as screens show them.
+    DigestStart(String),
     /// The images of a repository, or of one tag.
     Image(ImageRef),
     /// The images that are built on a base image.
@@ -286,11 +288,13 @@ impl SearchSubject {
             return Ok(Self::Digest(digest));
         }
         // Screens show the beginning of a digest, and a repository of that name would never be found.
-        let hex = bare.strip_prefix("sha256:").unwrap_or(bare);
-        let is_hex = hex.bytes().all(|b| b.is_ascii_hexdigit()) && hex.bytes().any(|b| b.is_ascii_digit());
-        if bare.starts_with("sha256:") || (is_hex && hex.len() >= 8) {
-            let message = format!("a digest has 64 hexadecimal digits, this one has {}", hex.len());
-            return Err(RefError { at: 0, message });
+        let is_bare = bare.starts_with("sha256:") || (bare.len() >= 8 && bare.bytes().any(|b| b.is_ascii_digit()));
+        let shown = if is_bare && !bare.contains('@') { format!("@{bare}") } else { text.to_owned() };
+        if let Some((_, start)) = crate::image::with_short_digest(&shown) {
+            return Ok(Self::DigestStart(start.to_owned()));
+        }
+        if let Some(hex) = bare.strip_prefix("sha256:") {
+            return Err(RefError { at: 0, message: format!("`{hex}` is not 4 to 64 hexadecimal digits of a digest") });
         }
         let image = ImageRef::parse(text)?;
         Ok(image.digest.clone().map_or(Self::Image(image), Self::Digest))
@@ -317,6 +321,7 @@ impl fmt::Display for SearchSubject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Digest(digest) => write!(f, "{digest}"),
+            Self::DigestStart(start) => write!(f, "@{start}"),
             Self::Image(image) => write!(f, "{image}"),
             Self::Base(image) => write!(f, "the base image {image}"),
             Self::Package { name, version: None } => write!(f, "the package {name}"),
@@ -573,8 +578,9 @@ mod tests {
     }
 
     #[test]
-    fn a_part_of_a_digest_is_refused() {
-        for (text, is_good) in [
+    fn a_part_of_a_digest_is_no_repository() {
+        for (text, is_name) in [
+            ("a:1@b882dbd4", false),
             ("b882dbd4", false),
             ("sha256:b882dbd47312", false),
             ("@b882dbd4", false),
@@ -583,7 +589,12 @@ mod tests {
             ("cafe1", true),
             ("r/b882dbd4", true),
         ] {
-            assert_eq!(SearchSubject::image(text).is_ok(), is_good, "{text}");
+            let subject = SearchSubject::image(text).unwrap();
+            assert_eq!(
+                !matches!(subject, SearchSubject::DigestStart(start) if start.starts_with("b882dbd4")),
+                is_name,
+                "{text}"
+            );
         }
     }
 }

@@ -2,18 +2,53 @@
 
 use crate::time::Time;
 
-/// Parses `5m`, `2h30m`, a time of day such as `03:10` or `03:10:30`, or an RFC 3339 time. A time of day is the last one
-/// before `now`; `offset` is in seconds east of UTC.
+/// Parses a duration before `now` (`2h30m`, `12m ago`), a time of day (`03:10`), a date with or without one
+/// (`2026-12-26 03:10:30`), RFC 3339, or seconds since 1970. A time of day is the last one before `now`; `offset` is in seconds
+/// east of UTC, and holds unless the text ends in `UTC` or has its own.
 ///
 /// # Errors
 /// What is allowed, if the text is none of these.
 pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
     let text = text.trim();
-    let found = ago(text).map(|ago| Time(now.0.saturating_sub(ago)));
+    let (local, offset) = text.strip_suffix("UTC").map_or((text, offset), |rest| (rest.trim_end(), 0));
+    let found = ago(text.trim_end_matches("ago")).map(|ago| Time(now.0.saturating_sub(ago)));
     found
-        .or_else(|| time_of_day(text, now, offset))
+        .or_else(|| epoch(text))
+        .or_else(|| time_of_day(local, now, offset))
         .or_else(|| Time::parse(text))
-        .ok_or_else(|| format!("`{text}` is no time: use a duration (`5m`, `2h30m`) or a time of day (`03:10`)"))
+        .or_else(|| date(local, offset))
+        .or_else(|| last_date(local, now, offset))
+        .ok_or_else(|| {
+            format!(
+                "`{text}` is no time: use a duration (`5m`, `2h30m`), a time of day (`03:10`) or a date (`2026-12-26`)"
+            )
+        })
+}
+
+/// Reads seconds since 1970. A small number is more likely a duration without its unit.
+fn epoch(text: &str) -> Option<Time> {
+    let whole = text.split('.').next()?;
+    (whole == "0" || (9..=10).contains(&whole.len())).then(|| scaled(text, 1000)).flatten().map(Time)
+}
+
+fn date(text: &str, offset: i32) -> Option<Time> {
+    let civil: jiff::civil::DateTime = text.parse().ok().filter(|_| text.get(4..5) == Some("-"))?;
+    Some(Time(jiff::tz::Offset::from_seconds(offset).ok()?.to_timestamp(civil).ok()?.as_millisecond()))
+}
+
+/// Reads a date without its year, as `12-26 03:10`: the last one before `now`.
+fn last_date(text: &str, now: Time, offset: i32) -> Option<Time> {
+    let year: i32 = now.date(offset).get(..4)?.parse().ok()?;
+    [year, year - 1].into_iter().filter_map(|year| date(&format!("{year}-{text}"), offset)).find(|at| *at <= now)
+}
+
+/// Multiplies a decimal number.
+fn scaled(number: &str, by: i64) -> Option<i64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let is_digits = |text: &str| text.bytes().all(|b| b.is_ascii_digit());
+    let whole = whole.parse::<i64>().ok().filter(|_| is_digits(whole) && is_digits(fraction))?;
+    let billionths: i64 = format!("{fraction:0<9}").get(..9)?.parse().ok()?;
+    whole.checked_mul(by)?.checked_add(billionths * by / 1_000_000_000)
 }
 
 /// Reads seconds, or a duration such as `2h30m`; returns the seconds.
@@ -21,7 +56,7 @@ pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
 /// # Errors
 /// What is allowed.
 pub fn parse_seconds(text: &str) -> Result<u64, String> {
-    let with_units = || u64::try_from(ago(text.trim())? / 1000).ok();
+    let with_units = || u64::try_from(ago(text)?).ok().map(|millis| millis.div_ceil(1000));
     text.trim()
         .parse()
         .ok()
@@ -29,27 +64,30 @@ pub fn parse_seconds(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "use seconds, or a duration such as `90s`, `5m` or `1h30m`".to_owned())
 }
 
-/// Returns a duration such as `2h30m` in milliseconds.
+/// Returns a duration such as `2h30m`, `1.5h` or `2 min` in milliseconds.
 fn ago(text: &str) -> Option<i64> {
-    let (mut sum, mut rest) = (0_i64, text);
+    let (mut sum, mut rest) = (0_i64, text.trim());
     while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit()).filter(|at| *at > 0)?;
-        let number: i64 = rest[..digits].parse().ok()?;
-        let unit = match rest[digits..].chars().next()? {
-            's' => 1000,
-            'm' => 60_000,
-            'h' => 3_600_000,
-            'd' => 86_400_000,
+        let (number, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit() && c != '.')?);
+        let after = after.trim_start();
+        let (unit, after) = after.split_at(after.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(after.len()));
+        let unit = match unit {
+            "ms" => 1,
+            "s" => 1000,
+            "m" | "min" => 60_000,
+            "h" => 3_600_000,
+            "d" => 86_400_000,
             _ => return None,
         };
-        sum = sum.checked_add(number.checked_mul(unit)?)?;
-        rest = &rest[digits + 1..];
+        sum = sum.checked_add(scaled(number, unit)?)?;
+        rest = after.trim_start();
     }
-    (!text.is_empty()).then_some(sum)
+    (!text.trim().is_empty()).then_some(sum)
 }
 
 fn time_of_day(text: &str, now: Time, offset: i32) -> Option<Time> {
     const DAY: i64 = 86_400_000;
+    let (text, fraction) = text.split_once('.').unwrap_or((text, ""));
     let parts: Vec<i64> =
         text.split(':').map(|part| part.parse().ok().filter(|_| part.len() <= 2)).collect::<Option<_>>()?;
     let (hours, minutes, seconds) = match parts[..] {
@@ -62,7 +100,7 @@ fn time_of_day(text: &str, now: Time, offset: i32) -> Option<Time> {
     }
     let offset = i64::from(offset) * 1000;
     let midnight = (now.0 + offset).div_euclid(DAY) * DAY - offset;
-    let at = midnight + ((hours * 60 + minutes) * 60 + seconds) * 1000;
+    let at = midnight + ((hours * 60 + minutes) * 60 + seconds) * 1000 + scaled(&format!("0.{fraction}"), 1000)?;
     // Shortly after midnight, 23:50 is that of yesterday.
     Some(Time(if at > now.0 { at - DAY } else { at }))
 }

@@ -41,6 +41,9 @@ pub enum ImportError {
     /// JSON that is not a database spec.
     #[error("it is not a pgEdge spec: it has neither versions nor `orchestrator_opts` nor `nodes`")]
     NoSpec,
+    /// JSON that has only the words of an error, which it holds.
+    #[error("it is the error of an HTTP answer, not pins: {0}")]
+    ErrorAnswer(String),
 }
 
 impl ImportError {
@@ -49,6 +52,7 @@ impl ImportError {
         match self {
             Self::Syntax(_) => "copy the whole text, from the first brace to the last",
             Self::NoDatabase(_) => "write pins as TOML: `image = \"…\"`",
+            Self::ErrorAnswer(_) => "mend the request that gave this file",
             Self::NoSpec => "use the `spec` of a request to pgEdge's API, or of its answer",
         }
     }
@@ -65,10 +69,19 @@ pub fn is_json(text: &str) -> bool {
 /// # Errors
 /// The group is not a database, or the text is not a database spec.
 pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, ImportError> {
+    let value = serde_json::from_str::<Value>(text).map_err(|error| ImportError::Syntax(error.to_string()));
+    let said = |value: &Value| {
+        ["/message", "/error", "/errors/0/message"].iter().find_map(|at| value.pointer(at)?.as_str().map(clean))
+    };
+    if let Some(words) =
+        value.as_ref().ok().filter(|value| value.get("spec").or(value.get("nodes")).is_none()).and_then(said)
+    {
+        return Err(ImportError::ErrorAnswer(crate::sanitize::cut(words, 200)));
+    }
     if group.kind != GroupKind::Database {
         return Err(ImportError::NoDatabase(group.clone()));
     }
-    let value: Value = serde_json::from_str(text).map_err(|error| ImportError::Syntax(error.to_string()))?;
+    let value = value?;
     let mut reader = DatabaseSpecReader { group, world, remarks: Vec::new(), names: BTreeSet::new() };
     let spec = reader.find(&value).ok_or(ImportError::NoSpec)?;
     let read = reader.spec(spec);

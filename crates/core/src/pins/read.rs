@@ -26,6 +26,16 @@ const PASSES: usize = 4;
 /// Parses a pin document. Mistakes are collected in `slips`.
 pub fn read(text: &str) -> PinDoc {
     let mut doc = PinDoc::default();
+    if let Some((what, hint)) = other_kind(text) {
+        doc.slip(
+            0..text.find('\n').unwrap_or(text.len()),
+            Code::PinSyntax,
+            format!("this is {what}, not a pin document"),
+            hint,
+        );
+        doc.slips[0].line = 1;
+        return doc;
+    }
     let text = &without_bare_keys(text, &mut doc);
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
@@ -64,6 +74,25 @@ pub fn read(text: &str) -> PinDoc {
         (slip.line, counted) = (line, slip.at.start);
     }
     doc
+}
+
+/// Recognises what is taken for pins by mistake; returns what it is, and a hint. None of them is TOML.
+fn other_kind(text: &str) -> Option<(&'static str, &'static str)> {
+    let start = text.trim_start().get(..5).unwrap_or_default().to_ascii_lowercase();
+    let is_stack = || text.lines().any(|line| line.split('#').next().unwrap_or_default().trim_end() == "services:");
+    let found = if start == "http/" {
+        ("an HTTP answer with its headers", "save only its body: use `curl` without `-i`")
+    } else if start.starts_with('<') {
+        ("a web page", "a sign-in page or an error page may have answered: look at the file")
+    } else if is_stack() {
+        (
+            "a stack file",
+            "deploy it with `docker stack deploy`; a pin is `[service.NAME]` with `image = \"…\"` below it",
+        )
+    } else {
+        return None;
+    };
+    DeTable::parse(text).is_err().then_some(found)
 }
 
 /// Blanks out lines that consist of a key only, and reports each. Every line looks like that while it is

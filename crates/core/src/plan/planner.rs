@@ -258,6 +258,8 @@ impl<'a> Planner<'a> {
 
     fn finish(mut self, now: Time) -> PlanDraft {
         self.order();
+        self.mark_unverified();
+        self.offer_login();
         self.take_care();
         self.guard_members();
         self.busy();
@@ -706,7 +708,7 @@ mod tests {
             actions(&draft.plan),
             [("pg-n1-a", StepAction::Blocked), ("pg-n1-b", StepAction::Blocked), ("pg-n2-c", StepAction::Update)]
         );
-        assert_eq!(codes(&draft.plan), ["image-not-found", "will-be-overwritten"]);
+        assert_eq!(codes(&draft.plan), ["image-not-found", "not-checked", "will-be-overwritten"]);
         assert_eq!(draft.plan.findings[0].subject, "n1 on a, b");
     }
 

@@ -1,6 +1,7 @@
 //! Which steps pull first, have a canary and are probed; and the end of a hold that stands in a plan's way.
 
 use super::EndedHold;
+use super::goal::Scope;
 use super::planner::Planner;
 use super::steps::image::care::{Canary, Care, Pull};
 use super::steps::image::notes::policy_note;
@@ -9,8 +10,10 @@ use crate::change::{PROBE_LABEL, Probe};
 use crate::finding::{Code, Finding, Severity};
 use crate::id::NodeId;
 use crate::name_list::plural;
+use crate::swarm::GroupKey;
 use crate::swarm::{Database, FailureAction, Service, TaskState};
 use crate::swarm::{admits, candidates};
+use crate::world::World;
 
 /// Returns why a step can have no canary of so many tasks.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {
@@ -25,6 +28,24 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
         }
         _ => return None,
     })
+}
+
+impl EndedHold {
+    /// Returns the hold in which a group's change waits for a decision.
+    pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
+        let slot = &world.history(group).unfinished()?.slot;
+        slot.held_unit()?;
+        let id = slot.labels.policies().into_iter().rfind(|policy| policy.is_hold())?.service;
+        let service = world.services.get(&id);
+        let name = service.map_or("a removed service", |service| &service.name).to_owned();
+        Some(Self { change: slot.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
+    }
+
+    /// Returns whether a rollback of a part of the group means nothing but this hold.
+    pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
+        let mut others = world.members(group).filter(|one| scope.holds(one) && one.name != self.service);
+        self.stands && !others.any(|one| *scope != Scope::Group || world.state(&one.id).is_trouble())
+    }
 }
 
 impl Plan {

@@ -75,8 +75,9 @@ impl SavedPlan {
 
     /// Returns whether a text has the form of a saved plan, be it edited or of another format version.
     pub fn is_one(text: &str) -> bool {
-        let value: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
-        ["v", "sum", "plan"].iter().all(|key| value.get(key).is_some())
+        let keys: std::collections::BTreeMap<String, serde::de::IgnoredAny> =
+            serde_json::from_str(text).unwrap_or_default();
+        ["v", "sum", "plan"].iter().all(|key| keys.contains_key(*key))
     }
 
     /// Parses the content of a file.

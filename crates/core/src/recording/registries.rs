@@ -53,8 +53,10 @@ impl RegistryWatch {
             return None;
         }
         let images: BTreeSet<&str> = world.services.values().map(Service::image).collect();
-        let hosts: BTreeSet<_> =
-            images.into_iter().filter_map(|image| Some(ImageRef::parse(image).ok()?.host)).collect();
+        let hosts: BTreeSet<_> = images
+            .into_iter()
+            .filter_map(|image| Some(ImageRef::parse(image).ok().filter(|it| !it.is_id())?.host))
+            .collect();
         if hosts == self.watched {
             return None;
         }

@@ -35,6 +35,12 @@ pub enum FactQuery {
     Database(crate::databases::DatabaseQuery),
     /// The operator's credentials for a registry, by its host.
     Login(String),
+    /// The new tasks of a held service beside its old ones.
+    Comparison(crate::change::ComparisonQuery),
+    /// Whether the engine has an image itself.
+    Local(String),
+    /// Whether the engine gets an image from its registry without credentials.
+    Public(String),
     /// The existence of a secret or a config that a spec names.
     Secret {
         /// Secret or config.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
+use crate::change::{Comparison, ComparisonQuery};
 use crate::contract::{Contract, Contracts};
 use crate::databases::{DatabaseQuery, DatabaseReport, Effort};
 use crate::image::{Digest, ImageRef, digest_of};
@@ -14,7 +15,7 @@ use crate::settings::ControlPlaneSettings;
 use crate::swarm::GroupKey;
 use crate::time::Time;
 
-/// The delay before a failed query about the swarm is sent again.
+/// The delay before a failed query about the swarm, or a comparison, is sent again.
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// A query about images with its new state, usually an answer.
@@ -34,8 +35,10 @@ pub enum FactUpdate {
     Versions(Fact<Arc<VersionManifest>>),
     /// True if the operator has credentials for a registry, by its host.
     Login(String, Fact<bool>),
-    /// True if the secret or config of a [`FactQuery::Secret`] exists.
-    Secret(FactQuery, Fact<bool>),
+    /// The answer to [`FactQuery::Secret`], [`FactQuery::Local`] or [`FactQuery::Public`].
+    Exists(FactQuery, Fact<bool>),
+    /// The tasks of a held service, if they could be read, and when.
+    Comparison(ComparisonQuery, Option<Comparison>, Time),
     /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.
     Database(DatabaseQuery, Arc<DatabaseReport>, Time),
 }
@@ -50,7 +53,8 @@ impl FactUpdate {
             Self::Engine(reference, _) => FactQuery::Engine(reference.clone()),
             Self::Versions(_) => FactQuery::Versions,
             Self::Login(host, _) => FactQuery::Login(host.clone()),
-            Self::Secret(query, _) => query.clone(),
+            Self::Exists(query, _) => query.clone(),
+            Self::Comparison(query, ..) => FactQuery::Comparison(query.clone()),
             Self::Database(query, ..) => FactQuery::Database(query.clone()),
         }
     }
@@ -70,7 +74,7 @@ pub struct Facts {
     /// The states of queries about the swarm; the world holds their answers.
     swarm: BTreeMap<FactQuery, Fact<()>>,
     logins: BTreeMap<String, Fact<bool>>,
-    secrets: BTreeMap<FactQuery, Fact<bool>>,
+    existences: BTreeMap<FactQuery, Fact<bool>>,
     /// The time at which a registry that does not answer now had an image, by reference.
     had: BTreeMap<String, Time>,
     allowances: BTreeMap<String, RateLimit>,
@@ -78,6 +82,8 @@ pub struct Facts {
     awaited: BTreeMap<FactQuery, Time>,
     /// The reports with their times; `None` while one is awaited.
     databases: BTreeMap<DatabaseQuery, Option<(Arc<DatabaseReport>, Time)>>,
+    /// The last comparisons with their times, which are `None` while the next one is awaited.
+    comparisons: BTreeMap<ComparisonQuery, (Option<Comparison>, Option<Time>)>,
     control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
@@ -93,9 +99,9 @@ impl Facts {
         of(&self.logins, host)
     }
 
-    /// Returns whether the secret or config of a [`FactQuery::Secret`] exists.
+    /// Returns the answer to [`FactQuery::Secret`], [`FactQuery::Local`] or [`FactQuery::Public`].
     pub(crate) fn exists(&self, query: &FactQuery) -> &Fact<bool> {
-        self.secrets.get(query).unwrap_or(&Fact::Unknown)
+        self.existences.get(query).unwrap_or(&Fact::Unknown)
     }
 
     /// Returns the image that a reference names.
@@ -171,6 +177,10 @@ impl Facts {
         self.control_plane.as_ref()
     }
 
+    pub fn comparison(&self, query: &ComparisonQuery) -> Option<&Comparison> {
+        self.comparisons.get(query)?.0.as_ref()
+    }
+
     pub fn database(&self, query: &DatabaseQuery) -> Option<&DatabaseReport> {
         Some(&self.databases.get(query)?.as_ref()?.0)
     }
@@ -198,6 +208,11 @@ impl Facts {
 
     pub fn contract(&self, name: &str) -> Result<Contract, Problem> {
         self.contracts.get(name)
+    }
+
+    /// Returns whether the registry of a reference has said that it counts pulls. Each image that is looked up costs one or two.
+    pub fn counts_pulls(&self, reference: &str) -> bool {
+        ImageRef::parse(reference).is_ok_and(|image| self.allowances.contains_key(&image.host))
     }
 
     /// Returns the request limit that a registry host last reported, if any.
@@ -240,7 +255,8 @@ impl Facts {
             FactUpdate::Engine(reference, fact) => drop(self.engine.insert(reference, fact)),
             FactUpdate::Versions(fact) => (self.versions, self.renews_versions) = (fact, false),
             FactUpdate::Login(host, fact) => drop(self.logins.insert(host, fact)),
-            FactUpdate::Secret(query, fact) => drop(self.secrets.insert(query, fact)),
+            FactUpdate::Exists(query, fact) => drop(self.existences.insert(query, fact)),
+            FactUpdate::Comparison(query, found, at) => drop(self.comparisons.insert(query, (found, Some(at)))),
             FactUpdate::Database(query, report, at) => drop(self.databases.insert(query, Some((report, at)))),
         }
     }
@@ -273,8 +289,11 @@ impl Facts {
                 FactQuery::Versions if self.versions.known().is_some() => {}
                 FactQuery::Versions => self.versions = Fact::Pending,
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
+                FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
-                want @ FactQuery::Secret { .. } => drop(self.secrets.insert(want, Fact::Pending)),
+                want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
+                    drop(self.existences.insert(want, Fact::Pending))
+                }
                 want @ (FactQuery::Tasks(_)
                 | FactQuery::Record(_)
                 | FactQuery::Journal
@@ -307,8 +326,13 @@ impl Facts {
             FactQuery::Engine(reference) => unknown(&self.engine, reference),
             FactQuery::Versions => self.renews_versions || matches!(self.versions, Fact::Unknown),
             FactQuery::Login(host) => unknown(&self.logins, host),
+            FactQuery::Comparison(query) => {
+                self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
+            }
             FactQuery::Database(query) => !self.databases.contains_key(query),
-            FactQuery::Secret { .. } => matches!(self.exists(want), Fact::Unknown),
+            FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => {
+                matches!(self.exists(want), Fact::Unknown)
+            }
             FactQuery::Tasks(_)
             | FactQuery::Record(_)
             | FactQuery::Journal
@@ -344,7 +368,7 @@ impl Facts {
             FactQuery::Versions if self.versions.known().is_some() => self.renews_versions = true,
             FactQuery::Versions => self.versions = Fact::Unknown,
             FactQuery::Login(host) => drop(self.logins.remove(host)),
-            FactQuery::Secret { .. } => drop(self.secrets.remove(want)),
+            FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => drop(self.existences.remove(want)),
             _ => drop(self.swarm.remove(want)),
         }
     }
@@ -369,9 +393,9 @@ impl Facts {
         }
     }
 
-    /// Removes the answers about secrets and configs, which may have been removed since.
+    /// Removes the answers about secrets, configs and the engine's images, which may have been removed since.
     pub fn forget_secrets(&mut self) {
-        self.secrets.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.existences.retain(|_, fact| matches!(fact, Fact::Pending));
     }
 
     /// Returns the references whose registry refused the credentials, or requires some.

@@ -34,12 +34,18 @@ pub enum LookupError {
     },
     /// A web page instead of a registry's answer, as from a sign-in page or a proxy; holds its media type.
     WebPage(String),
+    /// A reference that is the id of an image; no registry was asked.
+    ImageId,
     /// Any other failure, with its text.
     Other(String),
 }
 
 /// The cause of a look-up that a filter before the engine refused.
 const FILTERED: &str = "a proxy before the engine refuses look-ups (GET /distribution)";
+
+/// The beginning of the cause for a manifest of schema 1.
+const OLD_FORMAT: &str = "it has the image in an old format only";
+const ID: &str = "the id of an image is in no registry";
 
 /// The words for an HTTP status: a clause that follows the registry's name, and the next step for the operator.
 ///
@@ -61,7 +67,10 @@ fn words(code: u16) -> (&'static str, &'static str) {
             "the address may be one for pushes only, or a proxy before it blocks the request: check both",
         ),
         406 | 415 => ("has it in no supported format", "push the image again with a current version of its build tool"),
-        407 => ("is behind a proxy that requires a login", "allow this registry at the proxy, or log in there"),
+        407 => (
+            "is behind a proxy that requires a login",
+            "write the login into HTTP_PROXY (http://USER:PASSWORD@HOST:PORT), or the registry into NO_PROXY",
+        ),
         408 => ("gave up waiting for the request", "try again; if it repeats, check the network to this registry"),
         412 => (
             "blocks it by a policy",
@@ -98,6 +107,11 @@ impl LookupError {
         Self::Other(FILTERED.to_owned())
     }
 
+    /// Returns the failure for a manifest of schema 1, by its media type. Docker Engine 26 and newer do not pull those.
+    pub fn old_format(kind: &str) -> Self {
+        Self::Other(format!("{OLD_FORMAT} ({kind})"))
+    }
+
     /// Returns whether the engine was not allowed to make the look-up: nothing is known about the registry then.
     pub fn is_filtered(&self) -> bool {
         matches!(self, Self::Other(cause) if cause == FILTERED)
@@ -117,6 +131,7 @@ impl LookupError {
     pub fn text(&self) -> Cow<'_, str> {
         Cow::Borrowed(match self {
             Self::NotFound => "not found",
+            Self::ImageId => ID,
             Self::Denied => "access denied",
             Self::NoCredentials => "login required",
             Self::RateLimited => "too many requests for now",
@@ -131,7 +146,7 @@ impl LookupError {
     /// Returns a short sentence without the cause, for places with no room for the registry's name.
     pub fn brief(&self) -> Cow<'static, str> {
         Cow::Borrowed(match self {
-            Self::NotFound => "not in the registry",
+            Self::NotFound | Self::ImageId => "not in the registry",
             Self::Denied => "the registry refuses the credentials",
             Self::NoCredentials => "the registry requires a login",
             Self::Credentials { .. } => "your credentials for the registry cannot be used",
@@ -147,6 +162,7 @@ impl LookupError {
     pub fn sentence(&self, host: &str, what: &str) -> String {
         match self {
             Self::NotFound => format!("{host} has no {what}"),
+            Self::ImageId => ID.to_owned(),
             Self::Denied => format!("{host} refuses the credentials used here"),
             Self::NoCredentials => format!("{host} requires a login, and pinnace has none"),
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
@@ -162,11 +178,18 @@ impl LookupError {
     pub fn hint(&self, host: &str) -> String {
         match self {
             Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
+            // Docker Hub and Quay answer so for a repository that does not exist, too.
             Self::Denied => format!(
-                "missing rights or an expired token: run `docker login {host}` again, or press `L` in the console"
+                "a misspelled repository, missing rights or an expired token: run `docker login {host}` again, or press `L` in the console"
             ),
             Self::NoCredentials => {
-                format!("run `docker login {host}` as the user that runs pinnace, or press `L` in the console")
+                format!(
+                    "if the repository's name is right, run `docker login {host}` as the user that runs pinnace, or press `L` in the console"
+                )
+            }
+            Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),
+            Self::Other(cause) if cause.starts_with(OLD_FORMAT) => {
+                "build and push it again with a current version of Docker".to_owned()
             }
             Self::Credentials { hint, .. } => hint.clone(),
             Self::Unreachable(_) => "check the registry's name, the network and its certificate; until it answers, \

@@ -25,6 +25,9 @@ use serde::{Deserialize, Serialize};
 use super::image::{Digest, Platform};
 use super::time::Time;
 
+/// The number of images that a list looks up unasked at a registry that counts pulls: Docker Hub allows 100 in six hours.
+pub const FEW_PULLS: usize = 2;
+
 /// The party that a fact was learned from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

@@ -105,7 +105,7 @@ mod tests {
     use crate::settings::{AvailableNames, Settings};
 
     fn parse(text: &str) -> (VersionManifestSettings, Vec<String>) {
-        let (settings, warnings) = Settings::parse(SourceText { file: "c", text }, &AvailableNames::default());
+        let (settings, warnings) = Settings::parse(SourceText::new("c", text), &AvailableNames::default());
         (settings.manifest, warnings.iter().map(ToString::to_string).collect())
     }
 

@@ -462,7 +462,7 @@ mod tests {
 
     fn parse(text: &str) -> (Settings, Vec<String>) {
         let names = AvailableNames { keymaps: vec!["default", "emacs"], themes: vec!["night", "day"] };
-        let (settings, warnings) = Settings::parse(SourceText { file: "c", text }, &names);
+        let (settings, warnings) = Settings::parse(SourceText::new("c", text), &names);
         (settings, warnings.iter().map(ToString::to_string).collect())
     }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::ops::Range;
+use std::sync::{Arc, OnceLock};
 
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
@@ -12,15 +13,29 @@ use crate::contract::ContractError;
 pub const WARNINGS: usize = 100;
 
 /// The text of one file, with the name used in warnings.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct SourceText<'t> {
     /// The path or name of the file.
     pub file: &'t str,
     /// The content of the file.
     pub text: &'t str,
+    /// The byte offsets at which the lines start: a file can have a warning for each.
+    line_starts: OnceLock<Arc<[usize]>>,
 }
 
+impl PartialEq for SourceText<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        (self.file, self.text) == (other.file, other.text)
+    }
+}
+
+impl Eq for SourceText<'_> {}
+
 impl<'t> SourceText<'t> {
+    pub const fn new(file: &'t str, text: &'t str) -> Self {
+        Self { file, text, line_starts: OnceLock::new() }
+    }
+
     /// Returns the file's name without folders and `.toml`, as settings and `inherits` refer to it.
     pub fn name(&self) -> &'t str {
         let base = self.file.rsplit(['/', '\\']).next().unwrap_or(self.file);
@@ -33,17 +48,9 @@ impl<'t> SourceText<'t> {
     }
 
     /// Returns the line and column of a byte offset.
-    pub(super) fn place(&self, at: usize) -> ConfigPosition {
-        self.place_with(&self.line_starts(), at)
-    }
-
-    /// Returns the byte offsets at which the lines start, for [`place_with`](Self::place_with).
-    pub fn line_starts(&self) -> Vec<usize> {
-        [0].into_iter().chain(self.text.match_indices('\n').map(|(at, _)| at + 1)).collect()
-    }
-
-    /// Returns the line and column of a byte offset. A file with many positions has its line starts found only once.
-    pub fn place_with(&self, line_starts: &[usize], at: usize) -> ConfigPosition {
+    pub fn place(&self, at: usize) -> ConfigPosition {
+        let ends = || self.text.match_indices('\n').map(|(at, _)| at + 1);
+        let line_starts = self.line_starts.get_or_init(|| [0].into_iter().chain(ends()).collect());
         let line = line_starts.partition_point(|start| *start <= at).max(1);
         let start = line_starts.get(line - 1).copied().unwrap_or_default();
         ConfigPosition {
@@ -184,13 +191,13 @@ mod tests {
     #[test]
     fn names_the_file_without_folders_and_ending() {
         for (file, name) in [("/etc/x/themes/night.toml", "night"), ("day.toml", "day"), ("plain", "plain")] {
-            assert_eq!(SourceText { file, text: "" }.name(), name);
+            assert_eq!(SourceText::new(file, "").name(), name);
         }
     }
 
     #[test]
     fn counts_lines_and_columns_from_one_in_characters() {
-        let text = SourceText { file: "f.toml", text: "a = 1\n\"ü\" = 2\n" };
+        let text = SourceText::new("f.toml", "a = 1\n\"ü\" = 2\n");
         let at = text.text.find('2').unwrap();
         let warning = text.warning(&(at..at + 1), "bad \u{1b}[2J", Some("fix it".to_owned()));
         assert_eq!(warning.to_string(), "f.toml:2:7: bad \u{fffd}[2J\nhint: fix it");
@@ -199,7 +206,7 @@ mod tests {
     #[test]
     fn keeps_file_order_and_what_can_be_read() {
         let mut warnings = Vec::new();
-        let text = SourceText { file: "f", text: "z = 1\nb = \na = 2\n" };
+        let text = SourceText::new("f", "z = 1\nb = \na = 2\n");
         let table = text.parse(&mut warnings);
         let keys: Vec<_> = in_order(&table).iter().map(|entry| entry.key.to_owned()).collect();
         assert_eq!((keys[0].as_str(), keys[keys.len() - 1].as_str()), ("z", "a"));

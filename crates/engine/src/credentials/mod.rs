@@ -1,7 +1,7 @@
 //! Credentials for registries: Docker's `config.json`, its credential helpers, and logins kept in memory.
 //!
 //! The order of the lookup is that of the Docker CLI (`docs.docker.com/reference/cli/docker/login`), after a
-//! login made in this process: `credHelpers` for the host; `credsStore`; `auths`. A credential that cannot be read
+//! login made in this process: `DOCKER_AUTH_CONFIG`; `credHelpers` for the host; `credsStore`; `auths`. A credential that cannot be read
 //! affects its registry only.
 
 mod docker_config;
@@ -9,7 +9,8 @@ mod helper;
 
 use std::collections::HashMap;
 use std::fmt;
-use std::path::Path;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -23,8 +24,11 @@ use pinnace_core::registry::LookupError;
 
 use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
 
+use crate::text_files::{FileKind, read_text};
 pub use pinnace_core::redacted::Redacted;
 
+/// The age from which a helper's answer is not relied on once a registry has refused it: many lookups fail together.
+const FRESH: Duration = Duration::from_secs(2);
 /// The time after which a helper that failed is asked again.
 const AGAIN: Duration = Duration::from_secs(30);
 
@@ -68,6 +72,10 @@ impl From<CredentialError> for LookupError {
     }
 }
 
+/// A configuration, or the reason why it cannot be read.
+type ConfigResult = Result<DockerCredentialConfig, String>;
+/// What shows that a file was changed: its inode, its length and its time. `None` without the file.
+type FileStamp = Option<(u64, u64, i64, i64)>;
 type CredentialResult = Result<Option<RegistryCredential>, CredentialError>;
 
 /// All credentials available to this process. Clones share the answers of helpers and files.
@@ -76,9 +84,12 @@ pub struct CredentialStore(Arc<CredentialStoreInner>);
 
 #[derive(Default)]
 struct CredentialStoreInner {
-    config: DockerCredentialConfig,
-    /// The reason why the file could not be read.
-    broken: Option<String>,
+    /// The path of `config.json`.
+    file: Option<PathBuf>,
+    /// What it said when it was last read.
+    stored: Mutex<Option<(FileStamp, Arc<ConfigResult>)>>,
+    /// What `DOCKER_AUTH_CONFIG` says.
+    variable: Option<ConfigResult>,
     logins: Mutex<HashMap<String, RegistryCredential>>,
     /// The answers so far, by host and source.
     read: Mutex<HashMap<(String, CredentialLocation), Arc<CachedCredential>>>,
@@ -109,34 +120,54 @@ impl fmt::Debug for CredentialStore {
 }
 
 impl CredentialStore {
-    /// Reads `config.json` in this folder (`$DOCKER_CONFIG`, or `~/.docker`); without the file there are no
-    /// credentials.
-    ///
-    /// A file that cannot be read or parsed is no error here; each lookup reports it.
-    pub fn read(folder: &Path) -> Self {
-        let path = folder.join("config.json");
-        let broken = |why: String| CredentialStoreInner { broken: Some(why), ..CredentialStoreInner::default() };
-        let inner = match std::fs::read(&path) {
-            Ok(bytes) => match DockerCredentialConfig::parse(&bytes) {
-                Ok(config) => CredentialStoreInner { config, ..CredentialStoreInner::default() },
-                Err(why) => broken(format!("{} is not Docker's configuration: {why}", path.display())),
-            },
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => CredentialStoreInner::default(),
-            Err(error) => broken(format!("{} cannot be read: {error}", path.display())),
+    /// Uses `config.json` in this folder (`$DOCKER_CONFIG`, or `~/.docker`), which is read again whenever it has changed, and
+    /// the value of `DOCKER_AUTH_CONFIG`. What cannot be read or parsed is no error here; each lookup reports it.
+    pub fn new(folder: Option<&Path>, variable: Option<&str>) -> Self {
+        let parse = |text: &str| {
+            let config = DockerCredentialConfig::parse(text.as_bytes());
+            config.map_err(|why| format!("DOCKER_AUTH_CONFIG is not Docker's configuration: {why}"))
         };
-        Self(Arc::new(inner))
+        let (file, variable) = (folder.map(|folder| folder.join("config.json")), variable.map(parse));
+        Self(Arc::new(CredentialStoreInner { file, variable, ..CredentialStoreInner::default() }))
+    }
+
+    /// Uses `config.json` in this folder alone.
+    pub fn read(folder: &Path) -> Self {
+        Self::new(Some(folder), None)
     }
 
     /// Looks for credential helpers in these folders (as `PATH`) instead of the process's own.
     #[cfg(test)]
     fn with_helpers_in(self, path: &str) -> Self {
-        let (config, broken) = (self.0.config.clone(), self.0.broken.clone());
-        Self(Arc::new(CredentialStoreInner {
-            config,
-            broken,
-            path: Some(path.into()),
-            ..CredentialStoreInner::default()
-        }))
+        let (file, path) = (self.0.file.clone(), Some(path.into()));
+        Self(Arc::new(CredentialStoreInner { file, path, ..CredentialStoreInner::default() }))
+    }
+
+    /// Returns what the file says now. If it has changed, helpers are asked again too: `docker login` may have run.
+    fn stored(&self) -> Arc<ConfigResult> {
+        let data = self.0.file.as_ref().and_then(|file| file.metadata().ok());
+        let stamp = data.map(|data| (data.ino(), data.len(), data.ctime(), data.ctime_nsec()));
+        let mut stored = lock(&self.0.stored);
+        if let Some((_, config)) = stored.as_ref().filter(|(known, _)| *known == stamp) {
+            return config.clone();
+        }
+        let read = |path: &PathBuf| match read_text(path, FileKind::Docker) {
+            Ok(text) => DockerCredentialConfig::parse(text.as_bytes())
+                .map_err(|why| format!("{} is not Docker's configuration: {why}", path.display())),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(DockerCredentialConfig::default()),
+            Err(error) => Err(format!("{} cannot be read: {error}", path.display())),
+        };
+        let config = Arc::new(self.0.file.as_ref().map_or_else(|| Ok(DockerCredentialConfig::default()), read));
+        *stored = Some((stamp, config.clone()));
+        lock(&self.0.read).clear();
+        config
+    }
+
+    /// Asks again for credentials that a registry has refused or missed; returns whether there are others now.
+    pub(crate) async fn read_again(&self, image: &ImageRef) -> bool {
+        let Ok(before) = self.get_for(image).await else { return false };
+        lock(&self.0.read).retain(|(host, _), cached| *host != image.host || cached.since.elapsed() < FRESH);
+        self.get_for(image).await.is_ok_and(|now| now != before)
     }
 
     /// Keeps a login in memory for the life of this process; it takes precedence over credentials on disk.
@@ -154,7 +185,7 @@ impl CredentialStore {
     /// Returns the credentials for all repositories of a registry's host (`ghcr.io`, `docker.io`, `10.77.0.1:5001`);
     /// `None` if there are none.
     ///
-    /// A helper runs once per host, and for at most 5 s.
+    /// A helper runs for at most 5 s, and its answer is kept until a registry refuses it.
     pub async fn get(&self, host: &str) -> CredentialResult {
         self.find(host_of(host), "").await
     }
@@ -174,11 +205,29 @@ impl CredentialStore {
         if let Some(secret) = lock(&self.0.logins).get(host) {
             return Ok(Some(secret.clone()));
         }
-        if let Some(why) = &self.0.broken {
-            let hint = "correct the file, or press `L` in the console to log in without it".to_owned();
-            return Err(CredentialError { cause: why.clone(), hint });
+        let of_variable = |config: &ConfigResult| {
+            let config = config.as_ref().map_err(String::clone)?;
+            let entry = config.source_for(host, path).entry.map_or(Ok(None), |key| config.entry(&key));
+            entry.map_err(|why| format!("the credentials for {host} in DOCKER_AUTH_CONFIG cannot be read: {why}"))
+        };
+        match self.0.variable.as_ref().map_or(Ok(None), of_variable) {
+            Ok(Some(secret)) => Ok(Some(secret)),
+            Ok(None) => self.find_stored(host, path).await,
+            // Docker goes on with its file.
+            Err(cause) => {
+                let hint = "correct the variable, or unset it".to_owned();
+                self.find_stored(host, path).await?.map(Some).ok_or(CredentialError { cause, hint })
+            }
         }
-        let source = self.0.config.source_for(host, path);
+    }
+
+    async fn find_stored(&self, host: &str, path: &str) -> CredentialResult {
+        let stored = self.stored();
+        let config = stored.as_ref().as_ref().map_err(|why| CredentialError {
+            cause: why.clone(),
+            hint: "correct the file, or press `L` in the console to log in without it".to_owned(),
+        })?;
+        let source = config.source_for(host, path);
         let cached = {
             let mut read = lock(&self.0.read);
             let cached = read.entry((host.to_owned(), source.clone())).or_insert_with(CachedCredential::new);
@@ -187,12 +236,17 @@ impl CredentialStore {
             }
             cached.clone()
         };
-        cached.answer.get_or_init(|| self.look_up(host, &source)).await.clone()
+        cached.answer.get_or_init(|| self.look_up(config, host, &source)).await.clone()
     }
 
-    async fn look_up(&self, host: &str, source: &CredentialLocation) -> CredentialResult {
+    async fn look_up(
+        &self,
+        config: &DockerCredentialConfig,
+        host: &str,
+        source: &CredentialLocation,
+    ) -> CredentialResult {
         let entry = || {
-            let entry = source.entry.as_ref().map_or(Ok(None), |key| self.0.config.entry(key));
+            let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
             entry.map_err(|why| CredentialError {
                 cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
                 hint: format!("run `docker login {host}` again, or press `L` in the console"),

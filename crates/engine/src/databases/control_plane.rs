@@ -12,14 +12,12 @@ use serde_json::{Value, json};
 use crate::clock::Clock;
 use crate::cluster::Cluster;
 use crate::docker::{CertificatePaths, PortClient, base_url};
-use crate::private_files::read_text;
+use crate::text_files::{FileKind, read_text};
 
 /// The time limit of a read: a rollback waits for it.
 const READ: Duration = Duration::from_secs(3);
 /// The time limit of an update, during which each host asks the registry, for up to 30 s.
 const WRITE: Duration = Duration::from_secs(90);
-/// The largest file with a spec, in bytes.
-const LARGEST: u64 = 4_000_000;
 const DEFAULT_PORT: u16 = 3000;
 
 pub(crate) struct ControlPlane {
@@ -42,7 +40,7 @@ fn encoded(text: &str) -> String {
 }
 
 fn read_spec(file: &str) -> Result<Value, String> {
-    let text = read_text(Path::new(file), LARGEST).map_err(|error| format!("cannot read {file}: {error}"))?;
+    let text = read_text(Path::new(file), FileKind::Spec).map_err(|error| format!("cannot read {file}: {error}"))?;
     // The parser's message may quote a secret.
     serde_json::from_str(text.trim_start_matches('\u{feff}'))
         .map_err(|error| format!("{file} is not JSON (line {}, column {})", error.line(), error.column()))

@@ -71,21 +71,22 @@ impl Docker {
     /// # Errors
     /// [`DockerError::Endpoint`] if the endpoint's certificates cannot be used.
     pub fn new(endpoint: Endpoint, read_only: bool) -> Result<Self, DockerError> {
-        Self::with_other_managers(endpoint, &[], read_only)
+        Self::with_other_managers(endpoint, &[], &http::HeaderMap::new(), read_only)
     }
 
     /// Creates a client like [`Docker::new`], for a cluster with other managers that are used when the first one does not
-    /// answer, or is no manager any more.
+    /// answer, or is no manager any more. `headers` go with each request.
     ///
     /// # Errors
     /// [`DockerError::Endpoint`] if the certificates of one cannot be used.
     pub fn with_other_managers(
         endpoint: Endpoint,
         others: &[EngineAddress],
+        headers: &http::HeaderMap,
         read_only: bool,
     ) -> Result<Self, DockerError> {
         let addresses: Vec<&EngineAddress> = std::iter::once(&endpoint.host).chain(others).collect();
-        let managers = Managers::new(&addresses)?;
+        let managers = Managers::new(&addresses, headers)?;
         let clock = match endpoint.host {
             EngineAddress::Memory(_) => Clock::tokio(),
             _ => Clock::Machine,

@@ -164,6 +164,15 @@ impl Docker {
         }
     }
 
+    /// Returns whether this engine has an image.
+    pub(crate) async fn has_image(&self, reference: &str) -> Result<bool, DockerError> {
+        match self.get_stream("looking for an image", &format!("/images/{reference}/json")).await {
+            Ok(_) => Ok(true),
+            Err(DockerError::Http { status: 404, message, .. }) if message.contains("No such image") => Ok(false),
+            Err(fault) => Err(fault),
+        }
+    }
+
     /// Reads a config, with its times on this machine's clock.
     fn stored(&self, raw: &RawValue) -> Option<ConfigObject> {
         config(raw).map(|config| ConfigObject {

@@ -5,18 +5,16 @@ use std::sync::Arc;
 
 use sha2::{Digest as _, Sha256};
 
+use super::client_file::ClientFile;
 use super::error::DockerError;
 use super::tls::CertificatePaths;
 use crate::http::{Connector, MemoryOpener, SshHost, SshTarget};
-use crate::private_files::read_file;
+use crate::text_files::{FileKind, read_text};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::hex;
 
 /// The address used when neither flags, environment nor context name one.
 const DEFAULT: &str = "unix:///var/run/docker.sock";
-
-/// The largest file of Docker's configuration that is read, in bytes.
-pub(super) const LARGEST: u64 = 4_000_000;
 
 /// The flags, environment variables and paths that select an engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,6 +29,10 @@ pub struct EndpointInputs {
     pub docker_context: Option<String>,
     /// The value of `DOCKER_TLS_VERIFY`: anything but empty requests TLS.
     pub tls_verify: Option<String>,
+    /// The value of `DOCKER_TLS`: anything but empty requests TLS, without a check of the engine's certificate.
+    pub tls: Option<String>,
+    /// The value of `DOCKER_CUSTOM_HEADERS`: `name=value`, separated by commas.
+    pub custom_headers: Option<String>,
     /// The folder of the certificates, from `DOCKER_CERT_PATH`; the configuration folder if `None`.
     pub cert_path: Option<PathBuf>,
     /// The configuration folder: `DOCKER_CONFIG`, else `~/.docker`.
@@ -53,6 +55,8 @@ impl EndpointInputs {
             docker_host: var("DOCKER_HOST"),
             docker_context: var("DOCKER_CONTEXT"),
             tls_verify: var("DOCKER_TLS_VERIFY"),
+            tls: var("DOCKER_TLS"),
+            custom_headers: var("DOCKER_CUSTOM_HEADERS"),
             cert_path: var("DOCKER_CERT_PATH").map(PathBuf::from),
             config_dir: var("DOCKER_CONFIG").map(PathBuf::from).or(home),
         }
@@ -74,7 +78,7 @@ impl EndpointInputs {
             (None, None) => match (&self.docker_host, &self.docker_context) {
                 (Some(host), _) => by_address(host, self),
                 (None, Some(context)) => by_context(context, self),
-                (None, None) => by_context(&current_context(self)?, self),
+                (None, None) => by_context(ClientFile::read(self)?.current_context(), self),
             },
         }
     }
@@ -184,31 +188,6 @@ impl Endpoint {
     }
 }
 
-fn current_context(given: &EndpointInputs) -> Result<String, DockerError> {
-    #[derive(serde::Deserialize)]
-    struct ConfigFile {
-        #[serde(rename = "currentContext", default)]
-        current: Option<String>,
-    }
-    let default = "default".to_owned();
-    let Some(dir) = &given.config_dir else { return Ok(default) };
-    let path = dir.join("config.json");
-    let text = match read_file(&path, LARGEST) {
-        Ok(text) => text,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(default),
-        Err(error) => {
-            return Err(fault(
-                format!("{} cannot be read: {error}", path.display()),
-                "make it readable, or name the engine with --host",
-            ));
-        }
-    };
-    let file: ConfigFile = serde_json::from_slice(&text).map_err(|error| {
-        fault(format!("{} is not JSON: {error}", path.display()), "fix it, or name the engine with --host")
-    })?;
-    Ok(file.current.filter(|name| !name.is_empty()).unwrap_or(default))
-}
-
 fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerError> {
     if name == "default" {
         let address = given.docker_host.as_deref().unwrap_or(DEFAULT);
@@ -223,7 +202,7 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
     let dir = given.config_dir.as_ref().ok_or_else(|| missing("no configuration folder".to_owned()))?;
     let folder = hex(&Sha256::digest(name.as_bytes()));
     let meta = dir.join("contexts/meta").join(&folder).join("meta.json");
-    let text = read_file(&meta, LARGEST).map_err(|error| match error.kind() {
+    let text = read_text(&meta, FileKind::Docker).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => missing("does not exist".to_owned()),
         _ => missing(format!("{} cannot be read: {error}", meta.display())),
     })?;
@@ -237,17 +216,18 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
     Ok(Endpoint { name: clean(name), host: parse(&host, tls)? })
 }
 
-pub(super) fn read_meta(text: &[u8]) -> Option<(String, bool)> {
-    let meta: serde_json::Value = serde_json::from_slice(text).ok()?;
+pub(super) fn read_meta(text: &str) -> Option<(String, bool)> {
+    let meta: serde_json::Value = serde_json::from_str(text).ok()?;
     let docker = meta.pointer("/Endpoints/docker")?;
     let skip = docker.get("SkipTLSVerify").and_then(serde_json::Value::as_bool).unwrap_or(false);
     Some((docker.get("Host")?.as_str()?.to_owned(), skip))
 }
 
 fn by_address(address: &str, given: &EndpointInputs) -> Result<Endpoint, DockerError> {
-    let tls = given.tls_verify.as_ref().filter(|value| !value.is_empty()).map(|_| {
+    let is_set = |value: &Option<String>| value.as_ref().is_some_and(|value| !value.is_empty());
+    let tls = (is_set(&given.tls_verify) || is_set(&given.tls)).then(|| {
         let folder = given.cert_path.as_deref().or(given.config_dir.as_deref()).unwrap_or(Path::new("."));
-        CertificatePaths::in_folder(folder)
+        CertificatePaths { skip_verify: !is_set(&given.tls_verify), ..CertificatePaths::in_folder(folder) }
     });
     let host = parse(address, tls)?;
     Ok(Endpoint { name: host.address(), host })
@@ -255,18 +235,21 @@ fn by_address(address: &str, given: &EndpointInputs) -> Result<Endpoint, DockerE
 
 fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, DockerError> {
     let shown = clean(address);
-    let Some((scheme, rest)) = address.split_once("://") else {
+    let address = address.trim();
+    let bare = Some(("tcp", address)).filter(|_| !address.is_empty() && !address.contains(['/', ' ']));
+    let Some((scheme, rest)) = address.split_once("://").or(bare) else {
         return Err(fault(
             format!("`{shown}` is not the address of an engine"),
             "write unix:///path, tcp://host:2375 or ssh://user@host",
         ));
     };
     match scheme {
-        "unix" if rest.starts_with('/') => Ok(EngineAddress::Unix(PathBuf::from(rest))),
-        "unix" => Err(fault(format!("`{shown}` has no absolute path"), "write unix:///var/run/docker.sock")),
+        "unix" if rest.is_empty() => Ok(Endpoint::usual().host),
+        "unix" => Ok(EngineAddress::Unix(std::path::absolute(rest).unwrap_or_else(|_| PathBuf::from(rest)))),
         "tcp" | "http" | "https" => {
             let tls = if scheme == "https" { Some(tls.unwrap_or_default()) } else { tls };
             let rest = rest.trim_end_matches('/');
+            let rest = &if rest.starts_with(':') { format!("localhost{rest}") } else { rest.to_owned() };
             let authority: http::uri::Authority =
                 rest.parse().ok().filter(|_| !rest.is_empty() && !rest.contains('@')).ok_or_else(|| {
                     fault(format!("`{shown}` names no host and port"), "write tcp://host:2375, or :2376 with TLS")
@@ -291,7 +274,7 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
     }
 }
 
-fn fault(why: impl Into<String>, hint: &str) -> DockerError {
+pub(super) fn fault(why: impl Into<String>, hint: &str) -> DockerError {
     DockerError::Endpoint { why: why.into(), hint: hint.to_owned() }
 }
 
@@ -306,12 +289,12 @@ pub struct ContextList {
 
 /// Returns the name of a context; `None` if it has no Docker endpoint, or was just removed.
 fn name_in(file: &Path) -> Result<Option<String>, String> {
-    let text = match read_file(file, LARGEST) {
+    let text = match read_text(file, FileKind::Docker) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error.to_string()),
     };
-    let meta: serde_json::Value = serde_json::from_slice(&text).map_err(|error| error.to_string())?;
+    let meta: serde_json::Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
     let name = meta.get("Name").and_then(serde_json::Value::as_str).ok_or("it has no name")?;
     Ok(read_meta(&text).map(|_| name.to_owned()))
 }
@@ -362,11 +345,13 @@ mod tests {
             ("tcp://h:1", false, "tcp://h:1"),
             ("tcp://[::1]", true, "tcp://[::1]:2376"),
             ("tcp://", false, "`tcp://` names no host and port"),
-            ("unix://rel", false, "`unix://rel` has no absolute path"),
+            ("tcp://:1", false, "tcp://localhost:1"),
+            ("ssh://jo@corp.example@h", false, "ssh://jo@corp.example@h"),
             ("ssh://op@h:22/", false, "ssh://op@h:22"),
             ("ssh://", false, "`ssh://` names no host for ssh"),
             ("npipe:////./pipe/x", false, "pinnace does not support npipe:// endpoints"),
-            ("h:2375", false, "`h:2375` is not the address of an engine"),
+            ("h:2375", false, "tcp://h:2375"),
+            ("/run/d.sock", false, "`/run/d.sock` is not the address of an engine"),
         ] {
             let got = parse(address, tls(tls_on));
             assert_eq!(got.map_or_else(|fault| fault.to_string(), |host| host.address()), read);

@@ -53,6 +53,8 @@ pub struct HttpClient {
     address: Option<String>,
     /// The requests that may be on their way at the same time; `None` for any number.
     turns: Option<Arc<RequestTurns>>,
+    /// Headers for each request that does not have them itself.
+    headers: http::HeaderMap,
 }
 
 /// The requests of each kind that may still be sent.
@@ -91,7 +93,11 @@ impl HttpClient {
             let connector = connector.clone();
             async move { Ok(connector.connect(&uri).await?) }.boxed()
         };
-        Self { client: pool(connect, IDLE), address, turns }
+        Self { client: pool(connect, IDLE), address, turns, headers: http::HeaderMap::new() }
+    }
+
+    pub(super) fn with_headers(self, headers: http::HeaderMap) -> Self {
+        Self { headers, ..self }
     }
 
     /// Waits until a long request may be sent.
@@ -152,8 +158,11 @@ impl HttpClient {
     /// is noticed before the request is sent, the reason is lost, so it is sent again.
     pub(super) async fn send(
         &self,
-        request: Request<Full<Bytes>>,
+        mut request: Request<Full<Bytes>>,
     ) -> Result<Response<Incoming>, hyper_util::client::legacy::Error> {
+        for (name, value) in &self.headers {
+            request.headers_mut().entry(name).or_insert_with(|| value.clone());
+        }
         let mut left = UNSENT;
         loop {
             // Boxed: the futures of whole changes contain those of their requests.

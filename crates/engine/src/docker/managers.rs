@@ -41,11 +41,15 @@ pub(super) struct Managers {
 
 impl Managers {
     /// Prepares the connections; nothing is sent yet.
-    pub(super) fn new(addresses: &[&EngineAddress]) -> Result<Self, DockerError> {
+    pub(super) fn new(addresses: &[&EngineAddress], headers: &http::HeaderMap) -> Result<Self, DockerError> {
         let manager = |host: &&EngineAddress| {
             let (connector, base) = host.connector()?;
             let address = host.address();
-            Ok(Manager { http: HttpClient::new(connector, Some(address.clone())), base, address })
+            Ok(Manager {
+                http: HttpClient::new(connector, Some(address.clone())).with_headers(headers.clone()),
+                base,
+                address,
+            })
         };
         let all = addresses.iter().map(manager).collect::<Result<_, DockerError>>()?;
         Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarms: Mutex::default() })

@@ -10,6 +10,7 @@
 mod bollard_calls;
 mod call_monitor;
 mod client;
+mod client_file;
 mod clock_offset;
 mod configs;
 mod containers;

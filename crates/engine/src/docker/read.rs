@@ -41,6 +41,9 @@ pub struct SystemInfo {
     pub error: String,
     /// The addresses of the other managers that it knows.
     pub managers: Vec<String>,
+    /// The URLs of its mirrors of Docker Hub.
+    pub(crate) mirrors: Vec<String>,
+    pub(crate) proxies: crate::http::Proxies,
 }
 
 /// A list of the engine, as far as it can be understood.
@@ -174,6 +177,8 @@ pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
             version: text("/ServerVersion"),
             insecure,
         },
+        mirrors: texts("/RegistryConfig/Mirrors").filter_map(|url| url.as_str().map(clean)).collect(),
+        proxies: crate::http::Proxies::of_engine(text("/HttpProxy"), text("/HttpsProxy"), text("/NoProxy")),
         state: text("/Swarm/LocalNodeState"),
         is_manager: value.pointer("/Swarm/ControlAvailable") == Some(&Value::Bool(true)),
         error: text("/Swarm/Error"),

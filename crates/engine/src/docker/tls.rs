@@ -2,14 +2,11 @@
 //! context disables it.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{ClientConfig, RootCertStore};
+use rustls::ClientConfig;
 
-use super::error::DockerError;
-use crate::http::{client_config, system_roots};
+use super::DockerError;
+use crate::http::{Trust, client_config, read_certificates, read_identity};
 
 /// The files with the certificates for a connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,42 +38,20 @@ impl CertificatePaths {
     /// # Errors
     /// [`DockerError::Endpoint`] if a file cannot be read or is not a certificate.
     pub fn load(&self) -> Result<ClientConfig, DockerError> {
-        let roots = if self.skip_verify { None } else { Some(Arc::new(self.roots()?)) };
-        let builder = client_config(roots).map_err(|error| endpoint("the TLS settings do not work", &error))?;
-        let config = match (&self.cert, &self.key) {
-            (Some(cert), Some(key)) => {
-                let chain = read_all(cert)?;
-                let secret = PrivateKeyDer::from_pem_file(key)
-                    .map_err(|error| endpoint(&format!("the key {} cannot be read", key.display()), &error))?;
-                builder
-                    .with_client_auth_cert(chain, secret)
-                    .map_err(|error| endpoint(&format!("the certificate {} does not work", cert.display()), &error))?
-            }
-            _ => builder.with_no_client_auth(),
+        let trust = match &self.ca {
+            _ if self.skip_verify => None,
+            Some(ca) => Some(Trust::of(read_certificates(ca).map_err(endpoint)?)),
+            None => Some(Trust::of_system()),
         };
-        Ok(config)
-    }
-
-    fn roots(&self) -> Result<RootCertStore, DockerError> {
-        let Some(ca) = &self.ca else { return Ok(system_roots()) };
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(read_all(ca)?);
-        Ok(roots)
+        let identity = self.cert.as_ref().zip(self.key.as_ref()).map(|(cert, key)| read_identity(cert, key));
+        client_config(trust, identity.transpose().map_err(endpoint)?)
+            .map_err(|error| endpoint(format!("the TLS settings do not work: {error}")))
     }
 }
 
-fn read_all(path: &Path) -> Result<Vec<CertificateDer<'static>>, DockerError> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    match read {
-        Ok(certificates) if !certificates.is_empty() => Ok(certificates),
-        Ok(_) => Err(endpoint(&format!("{} holds no certificate", path.display()), &"no PEM block in it")),
-        Err(error) => Err(endpoint(&format!("the certificate {} cannot be read", path.display()), &error)),
-    }
-}
-
-fn endpoint(what: &str, why: &dyn std::fmt::Display) -> DockerError {
+fn endpoint(why: String) -> DockerError {
     DockerError::Endpoint {
-        why: format!("{what}: {why}"),
+        why,
         hint: "check DOCKER_CERT_PATH, or the context's certificates: docker context inspect".to_owned(),
     }
 }
@@ -84,6 +59,12 @@ fn endpoint(what: &str, why: &dyn std::fmt::Display) -> DockerError {
 #[cfg(test)]
 mod tests {
     use rustls::server::WebPkiClientVerifier;
+
+    use std::sync::Arc;
+
+    use rustls::RootCertStore;
+    use rustls::pki_types::pem::PemObject as _;
+    use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
     use super::*;
     use crate::docker::fake_engine::{FakeEngine, Reply};

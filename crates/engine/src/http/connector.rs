@@ -11,6 +11,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::select_ok;
 use http::Uri;
 use hyper::rt::{Read, ReadBufCursor, Write};
+use hyper::upgrade::Upgraded;
 use hyper_util::client::legacy::connect::{Connected, Connection as Pooled};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
@@ -22,6 +23,9 @@ use tokio_rustls::TlsConnector;
 use super::error::ConnectError;
 use super::ssh::SshHost;
 use super::tls_setup::TlsConfigProvider;
+
+use super::deepest;
+use super::proxy::Proxy;
 
 /// The delay after which a host's next address is tried besides the last (RFC 8305, "Happy Eyeballs").
 const STAGGER: Duration = Duration::from_millis(250);
@@ -84,6 +88,46 @@ impl Connector {
     }
 }
 
+impl Proxy {
+    /// Connects to the server of a URI: by a tunnel for TLS, else by requests that name the whole address.
+    pub(crate) async fn connect(
+        &self,
+        uri: &Uri,
+        tls: &dyn TlsConfigProvider,
+        limit: Duration,
+    ) -> Result<Connection, ConnectError> {
+        let failed = |why: String| ConnectError::Proxy { proxy: self.name.clone(), why };
+        let stream = ConnectTarget::of(&self.uri)?.tcp(Some(limit)).await;
+        let stream = stream.map_err(|error| failed(format!("cannot be reached: {}", deepest(&error))))?;
+        let target = ConnectTarget::of(uri)?;
+        if !target.wants_tls {
+            return Ok(Connection { is_proxied: true, ..Connection::new(stream) });
+        }
+        let place = format!("{}:{}", uri.host().unwrap_or_default(), target.port);
+        // The proxy has to look the name up and to connect.
+        let tunnel = within(Some(Instant::now() + 2 * limit), self.tunnel(stream, &place)).await;
+        let tunnel = tunnel.unwrap_or_else(|| Err("no answer".into()));
+        let tunnel = tunnel.map_err(|why| failed(format!("makes no connection to {place}: {why}")))?;
+        target.handshake(tls, TokioIo::new(tunnel), Some(limit)).await
+    }
+
+    async fn tunnel(
+        &self,
+        stream: TcpStream,
+        place: &str,
+    ) -> Result<Upgraded, Box<dyn std::error::Error + Send + Sync>> {
+        let mut request = http::Request::connect(place).header(http::header::HOST, place).body(String::new())?;
+        request.headers_mut().extend(self.login.clone().map(|login| (http::header::PROXY_AUTHORIZATION, login)));
+        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+        tokio::spawn(connection.with_upgrades());
+        let answer = sender.send_request(request).await?;
+        if !answer.status().is_success() {
+            return Err(format!("HTTP {}", answer.status()).into());
+        }
+        Ok(hyper::upgrade::on(answer).await?)
+    }
+}
+
 /// The remote end of a network connection.
 struct ConnectTarget<'a> {
     authority: &'a str,
@@ -141,7 +185,7 @@ impl<'a> ConnectTarget<'a> {
     async fn handshake(
         &self,
         tls: &dyn TlsConfigProvider,
-        stream: TcpStream,
+        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
         limit: Option<Duration>,
     ) -> Result<Connection, ConnectError> {
         let address = || self.authority.to_owned();
@@ -178,17 +222,19 @@ pub(crate) struct Connection {
     stream: TokioIo<Box<dyn ByteStream>>,
     /// Set if the TLS handshake chose HTTP/2.
     is_http2: bool,
+    /// Set if the other end is a proxy, to which requests name their whole address.
+    is_proxied: bool,
 }
 
 impl Connection {
     pub(crate) fn new(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Self {
-        Self { stream: TokioIo::new(Box::new(stream)), is_http2: false }
+        Self { stream: TokioIo::new(Box::new(stream)), is_http2: false, is_proxied: false }
     }
 }
 
 impl Pooled for Connection {
     fn connected(&self) -> Connected {
-        if self.is_http2 { Connected::new().negotiated_h2() } else { Connected::new() }
+        if self.is_http2 { Connected::new().negotiated_h2() } else { Connected::new().proxy(self.is_proxied) }
     }
 }
 

@@ -5,6 +5,7 @@
 mod connector;
 mod error;
 mod pool;
+mod proxy;
 mod request_log;
 mod ssh;
 mod tls_setup;
@@ -13,7 +14,8 @@ pub use self::connector::MemoryOpener;
 pub(crate) use self::connector::{Connection, Connector};
 pub(crate) use self::error::{ConnectError, deepest, find};
 pub(crate) use self::pool::{HttpResponse, PooledClient, pool};
+pub use self::proxy::Proxies;
 pub(crate) use self::request_log::send;
 pub(crate) use self::ssh::{SshHost, SshTarget};
 pub use self::tls_setup::install_crypto;
-pub(crate) use self::tls_setup::{TlsConfigProvider, client_config, system_roots};
+pub(crate) use self::tls_setup::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};

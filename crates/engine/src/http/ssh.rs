@@ -81,7 +81,7 @@ impl SshTarget {
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (authority, path) = text.find('/').map_or((text, ""), |at| text.split_at(at));
         let (user, host) = match authority.rsplit_once('@') {
-            Some((user, host)) => (Some(user), host),
+            Some((user, host)) => (Some(user.replace("%40", "@")), host),
             None => (None, authority),
         };
         // The address becomes arguments of a command, here and on the host: nothing that a shell or `ssh` would interpret.
@@ -98,14 +98,9 @@ impl SshTarget {
         let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
         let socket = Some(path.trim_end_matches('/')).filter(|path| !path.is_empty());
         let is_good = is_plain(host, ":")
-            && user.is_none_or(|user| is_plain(user, "+"))
+            && user.as_ref().is_none_or(|user| is_plain(user, "+@"))
             && socket.is_none_or(|socket| is_plain(socket, "/"));
-        is_good.then(|| Self {
-            user: user.map(str::to_owned),
-            host: host.to_owned(),
-            port,
-            socket: socket.map(str::to_owned),
-        })
+        is_good.then(|| Self { user, host: host.to_owned(), port, socket: socket.map(str::to_owned) })
     }
 
     /// Returns the arguments that name the host to `ssh`, after its options.

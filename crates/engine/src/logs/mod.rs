@@ -47,6 +47,8 @@ pub struct LogRequest {
     pub services: Vec<ServiceId>,
     /// The time of the first line; `None` for the last lines of each task.
     pub since: Option<Time>,
+    /// The most lines of each task that exist already; more than 50,000 are not read.
+    pub tail: Option<u32>,
     /// Set to wait for new lines.
     pub follow: bool,
 }
@@ -224,13 +226,18 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     /// Returns what to read: at first what was requested, later what came since.
     fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
         if let Some(newest) = progress.newest {
-            // The clocks of the nodes differ.
-            let since = Some(Time(newest.0 - 60_000)).max(self.request.since);
+            // The clocks of the nodes differ. But lines before a tail were left out on purpose.
+            let skew = if self.request.tail.is_some() { 0 } else { 60_000 };
+            let since = Some(Time(newest.0 - skew)).max(self.request.since);
             return LogRange { tail: Some(REPEATED), since, follow };
         }
         let tasks = u32::try_from(self.directory().len()).unwrap_or(u32::MAX).max(1);
         let tail = if self.request.since.is_some() { TAIL } else { (TAIL / tasks).clamp(20, REPEATED) };
-        LogRange { tail: Some(tail), since: self.request.since, follow }
+        LogRange {
+            tail: Some(self.request.tail.map_or(tail, |asked| asked.min(TAIL))),
+            since: self.request.since,
+            follow,
+        }
     }
 
     /// Returns the lines that these pieces complete, and takes note of what the engine reports among them.

@@ -489,4 +489,26 @@ mod tests {
             ]
         );
     }
+
+    #[tokio::test]
+    async fn a_login_in_another_terminal_counts_at_once() {
+        let good = "Basic am86bmV3";
+        for refusal in [401, 403] {
+            let fake = Fake::new(move |came| match came.header("authorization") {
+                Some(shown) if shown == good => manifest(&index()),
+                Some(_) => status(refusal),
+                None => status(401).with("www-authenticate", "Basic realm=\"r\""),
+            });
+            let folder = tempfile::tempdir().unwrap();
+            let login = |auth: &str| {
+                let config = serde_json::json!({ "auths": { "r.example": { "auth": auth } } });
+                crate::private_files::replace(&folder.path().join("config.json"), &config.to_string()).unwrap();
+            };
+            login("am86b2xk");
+            let registry = fake.registry(CredentialStore::read(folder.path()));
+            assert!(registry.look(&image("r.example/a:1")).await.unwrap_err().concerns_login());
+            login("am86bmV3");
+            assert!(registry.look(&image("r.example/a:1")).await.is_ok(), "{refusal}");
+        }
+    }
 }

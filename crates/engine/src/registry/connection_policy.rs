@@ -27,6 +27,9 @@ pub struct ConnectionPolicy {
     /// The registries whose certificates are not checked, and that may be used over plain HTTP: `host`, `host:port`, or
     /// networks in CIDR form (from the engine's `/info`).
     pub insecure: Vec<String>,
+    /// The mirrors of Docker Hub, `host[:port]` each, in the order in which they are asked.
+    pub mirrors: Vec<String>,
+    pub proxies: super::Proxies,
     /// The file that remembers which of them ever accepted TLS; `None` to remember it for this process only.
     pub with_tls: Option<PathBuf>,
     /// The folder that keeps manifests and configurations; `None` to keep them for this process only.
@@ -53,7 +56,19 @@ impl ConnectionPolicy {
     ) -> Self {
         insecure.extend(settings.plain_http.iter().cloned());
         let user_agent = concat!("pinnace/", env!("CARGO_PKG_VERSION")).to_owned();
-        Self { insecure, with_tls, cache, limits: RegistryLimits::default(), user_agent }
+        Self { insecure, with_tls, cache, user_agent, proxies: super::Proxies::from_env(), ..Self::default() }
+    }
+
+    /// Adds the engine's mirrors, by their URLs. One below a path is left to the engine.
+    pub(crate) fn with_mirrors(mut self, urls: &[String]) -> Self {
+        for uri in urls.iter().filter_map(|url| url.parse::<http::Uri>().ok()).filter(|uri| uri.path() == "/") {
+            let Some(host) = uri.authority().map(ToString::to_string) else { continue };
+            if uri.scheme_str() == Some("http") {
+                self.insecure.push(host.clone());
+            }
+            self.mirrors.push(host);
+        }
+        self
     }
 
     /// Returns whether a registry, `host[:port]`, is declared insecure.

@@ -1,5 +1,5 @@
 //! The resolution of image references: by the registry itself, or by the engine where the registry cannot be
-//! reached.
+//! reached or turns this machine away.
 //!
 //! A direct request is cheaper than the engine's `/distribution`, and returns more. If the registry's name does not resolve
 //! here, only the engine is asked, once a minute: on 20.10 that lookup blocks other pulls for up to 40 s.
@@ -56,6 +56,14 @@ impl EngineFallbackResolver {
             (Err(LookupError::Unreachable(cause)), Some(distribution)) => {
                 let unresolved = registry.is_unresolved(reference);
                 self.by_engine(reference, cause, unresolved, distribution).await
+            }
+            // The engine has its own address, proxy and mirrors. If it fails too, our own cause says more.
+            (
+                Err(why @ (LookupError::RateLimited | LookupError::Status { code: 403 | 407, .. })),
+                Some(distribution),
+            ) => {
+                let theirs = distribution(reference.clone()).await;
+                theirs.map_or((Err(why), FactSource::Registry), |image| (Ok(image), FactSource::Engine))
             }
             (answer, _) => (answer, FactSource::Registry),
         };
@@ -224,5 +232,19 @@ mod tests {
         let none = None::<fn(ImageRef) -> std::future::Ready<Result<ResolvedImage, LookupError>>>;
         let alone = resolver.image(&image, &registry, none, Time::default).await;
         assert!(matches!(alone.failed(), Some(LookupError::Unreachable(_))));
+    }
+
+    #[tokio::test]
+    async fn the_engine_is_asked_where_we_are_turned_away() {
+        use crate::registry::test_server::{Fake, status};
+        let (resolver, image) = (EngineFallbackResolver::default(), ImageRef::parse("r.example/pg:1").unwrap());
+        for (code, via_engine) in [(429, true), (403, true), (407, true), (404, false), (500, false)] {
+            let registry = Fake::new(move |_| status(code)).registry(CredentialStore::default());
+            let found = resolver.image(&image, &registry, Some(|_| async { Ok(fact()) }), || Time(7)).await;
+            assert_eq!(found.known().is_some(), via_engine, "{code}");
+            let failed =
+                resolver.image(&image, &registry, Some(|_| async { Err(LookupError::filtered()) }), || Time(7)).await;
+            assert_eq!(failed.failed(), registry.look(&image).await.err().as_ref(), "{code}: our own cause stays");
+        }
     }
 }

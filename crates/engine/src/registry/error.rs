@@ -35,6 +35,9 @@ pub enum RegistryConnectError {
     /// The TLS handshake failed, or its settings could not be loaded; the second value is the cause.
     #[error("no TLS with {0}: {1}")]
     Tls(String, String),
+    /// The proxy makes no connection; the text names it, and the cause.
+    #[error("{0}")]
+    Proxy(String),
 }
 
 impl RegistryConnectError {
@@ -52,6 +55,7 @@ impl From<ConnectError> for RegistryConnectError {
             ConnectError::Silent { address, after } => Self::Silent(address, after),
             ConnectError::Refused { address, source } => Self::Refused(address, root(&source)),
             ConnectError::Handshake { address, source } => handshake_error(address, &source),
+            error @ ConnectError::Proxy { .. } => Self::Proxy(error.to_string()),
             ConnectError::Settings { address, why } => Self::Tls(address, why),
         }
     }
@@ -64,8 +68,26 @@ fn handshake_error(address: String, error: &io::Error) -> RegistryConnectError {
         Some(rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => {
             RegistryConnectError::PlainHttp(address)
         }
-        Some(other) => RegistryConnectError::Tls(address, root(other)),
+        Some(other) => {
+            let why = about_certificates(&address, other).unwrap_or_else(|| root(other));
+            RegistryConnectError::Tls(address, why)
+        }
         None => RegistryConnectError::Tls(address, root(error)),
+    }
+}
+
+/// Says which file is missing, if a certificate is why TLS failed.
+pub(super) fn about_certificates(host: &str, error: &rustls::Error) -> Option<String> {
+    use rustls::AlertDescription::{BadCertificate, CertificateRequired, UnknownCA};
+    let folder = format!("{}/{host}", super::tls::DOCKER_CERTS);
+    match error {
+        rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer) => {
+            Some(format!("its certificate is not signed by a known CA: put the CA into {folder}/ca.crt"))
+        }
+        rustls::Error::AlertReceived(BadCertificate | CertificateRequired | UnknownCA) => Some(format!(
+            "it wants a client certificate that it knows: put client.cert and client.key, readable for this user, into {folder}"
+        )),
+        _ => None,
     }
 }
 

@@ -140,7 +140,12 @@ impl RegistryHttpClient {
 
     async fn open_once(&self, request: &Request<Bytes>) -> Result<StreamedResponse, (RegistryHttpError, bool)> {
         let host = request.uri().authority().map_or_else(String::new, ToString::to_string);
-        let request = request.clone().map(Full::new);
+        let mut request = request.clone().map(Full::new);
+        // Within a tunnel, the registry would read it.
+        if let (RegistryTransport::Net(trust), Some("http")) = (&self.connector.dial, request.uri().scheme_str()) {
+            let login = trust.policy.proxies.to(request.uri()).ok().flatten().and_then(|proxy| proxy.login);
+            request.headers_mut().extend(login.map(|login| (http::header::PROXY_AUTHORIZATION, login)));
+        }
         let response = send(&self.client, None, request).await.map_err(|error| broken(&host, &error))?;
         let (head, body) = response.into_parts();
         super::lock(&self.versions).insert(host.clone(), head.version);
@@ -183,6 +188,11 @@ fn broken(host: &str, error: &ClientError) -> (RegistryHttpError, bool) {
     if let Some(dial) = find::<RegistryConnectError>(error) {
         return (RegistryHttpError::Dial(dial.clone()), false);
     }
+    // With TLS 1.3, a client's certificate is refused only after the handshake.
+    let alert = find::<std::io::Error>(error).and_then(|error| error.get_ref()?.downcast_ref());
+    if let Some(why) = alert.and_then(|alert| super::error::about_certificates(host, alert)) {
+        return (RegistryHttpError::Dial(RegistryConnectError::Tls(host.to_owned(), why)), false);
+    }
     // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
     let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);
     let again = is_shared || find::<hyper::Error>(error).is_some_and(hyper::Error::is_incomplete_message);
@@ -212,6 +222,9 @@ impl RegistryConnector {
         match &self.dial {
             RegistryTransport::Memory(memory) => memory(uri).map(Connection::new),
             RegistryTransport::Net(trust) => {
+                if let Some(proxy) = trust.policy.proxies.to(uri)? {
+                    return Ok(proxy.connect(uri, &**trust, self.connect).await?);
+                }
                 let net = crate::http::Connector::Net { tls: Some(trust.clone()), limit: Some(self.connect) };
                 net.connect(uri).await.map_err(RegistryConnectError::from)
             }

@@ -28,6 +28,8 @@ use pinnace_core::swarm::hex;
 pub(super) const MOST: usize = 4 << 20;
 /// The size limit of a token server's answer, in bytes.
 const TOKEN: usize = 1 << 20;
+/// How often a request is repeated at most.
+const REPEATS: usize = 2;
 /// The maximum number of redirects per request.
 const HOPS: usize = 5;
 /// The time for which refused credentials are not sent again, as many references must not lock an account.
@@ -46,8 +48,8 @@ pub(super) enum ManifestAnswer {
 pub(super) struct RepositoryAuth {
     /// The `Authorization` header; `None` until the registry has asked for one.
     header: Option<HeaderValue>,
-    /// Set when credentials were used to get the header.
-    shown: bool,
+    /// The credentials that were used to get the header.
+    shown: Option<RegistryCredential>,
     /// The reason why there were no credentials, if they could not be read.
     unread: Option<LookupError>,
     /// The number of renewals; shows whether another request has renewed the grant in the meantime.
@@ -126,6 +128,11 @@ impl RegistryClientInner {
         if let Some(why) = web_page(&answer.headers, &answer.body) {
             return Err(why);
         }
+        // Its digest is not that of its bytes.
+        let kind = content_type(&answer.headers);
+        if kind.contains("manifest.v1+") && kind.contains("vnd.docker") {
+            return Err(LookupError::old_format(&kind));
+        }
         let digest = Digest::parse(&format!("sha256:{}", hex(&Sha256::digest(&answer.body))));
         digest.map(|digest| (digest, answer)).ok_or_else(|| LookupError::Other("no digest".to_owned()))
     }
@@ -179,10 +186,47 @@ impl RegistryClientInner {
         Ok(answer)
     }
 
-    /// Sends one request to a repository, and logs in where the registry asks for it.
+    /// Sends one request to a repository. It is repeated after a short pause that the registry asks for, and if it is refused and
+    /// there are other credentials now.
     ///
     /// Never returns an answer with status 401: that becomes an error.
     pub(super) async fn open(
+        &self,
+        image: &ImageRef,
+        method: Method,
+        uri: Uri,
+        accept: &str,
+    ) -> Result<StreamedResponse, LookupError> {
+        let mut repeats = 0..REPEATS;
+        loop {
+            self.pauses.wait(&image.host).await?;
+            let answer = Box::pin(self.open_logged_in(image, method.clone(), uri.clone(), accept)).await;
+            let again = match &answer {
+                Ok(answer) if answer.status == StatusCode::FORBIDDEN => self.has_new_credentials(image).await,
+                Ok(answer) => self.pauses.note(&image.host, answer.status, &answer.headers),
+                Err(why) => why.concerns_login() && self.credentials.read_again(image).await,
+            };
+            if !again || repeats.next().is_none() {
+                return answer;
+            }
+        }
+    }
+
+    /// Discards a repository's grant if it was made with other credentials than there are now; returns whether it did.
+    async fn has_new_credentials(&self, image: &ImageRef) -> bool {
+        let key = (image.host.clone(), image.path.clone());
+        let Some(cell) = lock(&self.grants).get(&key).cloned() else { return false };
+        let grant = cell.lock().await.clone();
+        if grant.header.is_none() {
+            return false;
+        }
+        self.credentials.read_again(image).await;
+        let is_new = self.credentials.get_for(image).await.is_ok_and(|now| now != grant.shown);
+        is_new && lock(&self.grants).remove(&key).is_some()
+    }
+
+    /// Sends one request to a repository, and logs in where the registry asks for it.
+    async fn open_logged_in(
         &self,
         image: &ImageRef,
         method: Method,
@@ -197,7 +241,7 @@ impl RegistryClientInner {
         let authority = uri.authority().map_or("", |it| it.as_str());
         // Two attempts: the token may have expired, and the renewed one may be refused.
         for attempt in 0..2 {
-            if grant.shown {
+            if grant.shown.is_some() {
                 // The registry may have had HTTPS when this or another request got the grant.
                 self.check_secrecy(uri.scheme_str(), authority).await?;
             }
@@ -216,17 +260,17 @@ impl RegistryClientInner {
 
     /// Returns the error for a 401 to a fresh grant; refused basic credentials are remembered.
     fn turned_away(&self, image: &ImageRef, grant: &RepositoryAuth) -> LookupError {
-        if !grant.shown {
+        let Some(shown) = &grant.shown else {
             return grant.unread.clone().unwrap_or(LookupError::NoCredentials);
-        }
+        };
         if grant.header.as_ref().is_some_and(|it| it.as_bytes().starts_with(b"Basic")) {
-            self.note_refused(image);
+            self.note_refused(image, shown);
         }
         LookupError::Denied
     }
 
-    fn note_refused(&self, image: &ImageRef) {
-        lock(&self.refused).insert(image.host.clone(), Instant::now());
+    fn note_refused(&self, image: &ImageRef, secret: &RegistryCredential) {
+        lock(&self.refused).insert(image.host.clone(), (Instant::now(), secret.clone()));
     }
 
     /// Renews the grant, unless another request did so in the meantime (`turn` has moved).
@@ -242,11 +286,11 @@ impl RegistryClientInner {
         if kept.turn != turn {
             return Ok(kept.clone());
         }
-        if lock(&self.refused).get(&image.host).is_some_and(|at| at.elapsed() < REFUSED) {
-            return Err(LookupError::Denied);
-        }
         let credential = self.credentials.get_for(image).await;
         let secret = credential.as_ref().ok().and_then(Option::as_ref);
+        if lock(&self.refused).get(&image.host).is_some_and(|(at, it)| at.elapsed() < REFUSED && Some(it) == secret) {
+            return Err(LookupError::Denied);
+        }
         let unread = credential.as_ref().err().cloned().map(LookupError::from);
         if secret.is_some() {
             self.check_secrecy(uri.scheme_str(), uri.authority().map_or("", |it| it.as_str())).await?;
@@ -269,7 +313,7 @@ impl RegistryClientInner {
             (Some(unread), LookupError::NoCredentials) => unread.clone(),
             (_, why) => why,
         })?;
-        *kept = RepositoryAuth { header: Some(header), shown: secret.is_some(), unread, turn: turn + 1 };
+        *kept = RepositoryAuth { header: Some(header), shown: secret.cloned(), unread, turn: turn + 1 };
         Ok(kept.clone())
     }
 
@@ -291,8 +335,10 @@ impl RegistryClientInner {
         let server = request.uri().authority().map_or("", |it| it.as_str());
         let token = auth::token_of(&answer, server, secret.is_some());
         // A 403 concerns this repository only (ghcr.io, GitLab).
-        if token == Err(LookupError::Denied) && answer.status != StatusCode::FORBIDDEN {
-            self.note_refused(image);
+        if let (Err(LookupError::Denied), Some(secret)) = (&token, secret)
+            && answer.status != StatusCode::FORBIDDEN
+        {
+            self.note_refused(image, secret);
         }
         token
     }

@@ -107,9 +107,6 @@ pub(super) fn read(body: &[u8]) -> Manifest {
 pub(super) fn no_manifest(kind: &str) -> LookupError {
     LookupError::Other(match kind {
         "" => "it answers with something that is not an image's manifest".to_owned(),
-        _ if kind.contains("manifest.v1+") => {
-            format!("it has the image in an old format only ({kind}): push it again with a current version of Docker")
-        }
         _ => format!("it answers with something that is not an image's manifest ({kind})"),
     })
 }

@@ -19,6 +19,7 @@ mod layers;
 mod manifest_parser;
 mod rate_limit_headers;
 mod redirects;
+mod retry_after;
 mod rootfs;
 mod single_flight;
 mod tags;
@@ -29,7 +30,6 @@ mod url_downloader;
 mod test_server;
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -44,9 +44,10 @@ use self::image_config::ParsedImageConfig;
 pub use self::layers::LayerLimits;
 use self::manifest_parser::Manifest;
 use self::single_flight::SingleFlight;
-pub use self::tls::{DOCKER_CERTS, RegistryTls};
+pub use self::tls::RegistryTls;
 pub use self::url_downloader::UrlDownloader;
 use crate::credentials::{CredentialStore, RegistryCredential};
+pub use crate::http::Proxies;
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::{
     FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
@@ -79,8 +80,9 @@ struct RegistryClientInner {
     allowances: Mutex<HashMap<String, RateLimit>>,
     /// The authorization headers in use, by host and repository.
     grants: Mutex<image_requests::AuthCache>,
-    /// The hosts that refused our credentials, with the time of the refusal.
-    refused: Mutex<HashMap<String, Instant>>,
+    /// The credentials that hosts refused, with the time of the refusal.
+    refused: Mutex<HashMap<String, (Instant, RegistryCredential)>>,
+    pauses: retry_after::Pauses,
 }
 
 /// A cache of parsed objects by digest. They never change, so each is read once.
@@ -103,7 +105,7 @@ impl RegistryClient {
     /// Creates a client that uses the network, and trusts the system's root certificates and Docker's own per
     /// registry.
     pub fn new(policy: ConnectionPolicy, credentials: CredentialStore) -> Self {
-        let tls = RegistryTls::new(Some(PathBuf::from(DOCKER_CERTS)));
+        let tls = RegistryTls::of_machine();
         Self::over(RegistryTransport::Net(Arc::new(tls.with_policy(policy.clone()))), policy, credentials)
     }
 
@@ -126,6 +128,7 @@ impl RegistryClient {
             allowances: Mutex::default(),
             grants: Mutex::default(),
             refused: Mutex::default(),
+            pauses: retry_after::Pauses::default(),
         }))
     }
 
@@ -134,7 +137,33 @@ impl RegistryClient {
     /// Concurrent lookups of the same reference share one request. Platforms are `None` only if the manifest names
     /// none; a failed request is an error, and can be retried.
     pub async fn look(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
-        let (inner, image) = (self.0.clone(), image.clone());
+        self.mirrored(image, |image| self.look_at(image)).await
+    }
+
+    /// Asks the mirrors of an image's registry as the engine does, one after another, and then the registry.
+    async fn mirrored<T, F>(&self, image: &ImageRef, ask: impl Fn(ImageRef) -> F) -> Result<T, LookupError>
+    where
+        F: Future<Output = Result<T, LookupError>>,
+    {
+        if image.is_id() {
+            return Err(LookupError::ImageId);
+        }
+        for mirror in self.mirrors_of(image) {
+            match Box::pin(ask(mirror)).await {
+                Ok(answer) => return Ok(answer),
+                Err(why) => tracing::debug!("a mirror does not serve {image}: {}", why.text()),
+            }
+        }
+        Box::pin(ask(image.clone())).await
+    }
+
+    fn mirrors_of(&self, image: &ImageRef) -> Vec<ImageRef> {
+        let hosts = self.0.policy.mirrors.iter().filter(|_| image.host == "docker.io");
+        hosts.map(|host| ImageRef { host: host.clone(), ..image.clone() }).collect()
+    }
+
+    async fn look_at(&self, image: ImageRef) -> Result<ResolvedImage, LookupError> {
+        let inner = self.0.clone();
         let key = format!("{}/{}@{}", image.host, image.path, image.wanted());
         self.0.looks.join(key, || async move { inner.take_turn(&image.host, inner.learn(&image)).await }).await
     }
@@ -144,7 +173,11 @@ impl RegistryClient {
     /// For an index, layers and configuration are those of its image for linux/amd64, else of its first image. A
     /// reference without a digest is resolved first.
     pub async fn image_info(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
-        let (inner, image) = (self.0.clone(), image.clone());
+        self.mirrored(image, |image| self.image_info_at(image)).await
+    }
+
+    async fn image_info_at(&self, image: ImageRef) -> Result<ImageInfo, LookupError> {
+        let inner = self.0.clone();
         let key = format!("{}/{}@{}", image.host, image.path, image.wanted());
         let ask =
             || async move { inner.take_turn(&image.host, async { inner.describe(&image).await.map(Arc::new) }).await };
@@ -153,14 +186,22 @@ impl RegistryClient {
 
     /// Lists the packages of an image, as its builder attached them.
     pub async fn packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
+        self.mirrored(image, |image| self.packages_at(image)).await
+    }
+
+    async fn packages_at(&self, image: ImageRef) -> Result<PackageList, LookupError> {
         let _turn = self.0.turn(&image.host).await;
         let late = || LookupError::Unreachable(format!("no complete answer within {} s", PACKAGES.as_secs()));
-        timeout(PACKAGES, self.0.list_packages(image)).await.unwrap_or_else(|_| Err(late()))
+        timeout(PACKAGES, self.0.list_packages(&image)).await.unwrap_or_else(|_| Err(late()))
     }
 
     /// Lists the tags of a repository, over all pages up to a limit. Tag and digest of the reference are ignored.
     pub async fn tags(&self, image: &ImageRef) -> Result<Tags, LookupError> {
-        let (inner, image) = (self.0.clone(), image.clone());
+        self.mirrored(image, |image| self.tags_at(image)).await
+    }
+
+    async fn tags_at(&self, image: ImageRef) -> Result<Tags, LookupError> {
+        let inner = self.0.clone();
         let key = format!("{}/{}", image.host, image.path);
         let ask = || async move { inner.list(&image).await.map(Arc::new) };
         self.0.lists.join(key, ask).await.map(Arc::unwrap_or_clone)
@@ -181,11 +222,17 @@ impl RegistryClient {
         bounds: &LayerLimits,
         progress: impl Fn(LayerReadProgress) + Send + Sync,
     ) -> Result<Vec<FileEntry>, LookupError> {
-        self.0.unpack(image, about, bounds, progress).await
+        let progress = &progress;
+        self.mirrored(image, |image| async move { self.0.unpack(&image, about, bounds, progress).await }).await
     }
 
     /// Asks a registry, by its host, whether it answers; without credentials.
     pub async fn ping(&self, host: &str) -> Result<(), LookupError> {
+        for mirror in self.0.policy.mirrors.iter().filter(|_| host == "docker.io") {
+            if self.0.ping(mirror).await.is_ok() {
+                return Ok(());
+            }
+        }
         self.0.ping(host).await
     }
 
@@ -194,6 +241,7 @@ impl RegistryClient {
         self.0.credentials.login(host, secret);
         lock(&self.0.grants).retain(|(at, _), _| at != host);
         lock(&self.0.refused).remove(host);
+        self.0.pauses.end(host);
     }
 
     /// Writes no files from now on.
@@ -441,5 +489,15 @@ mod tests {
             Fake::new(|_| status(307).with("location", "http://plain.example/x")).registry(CredentialStore::default());
         let why = down.look(&image("reg.example/pg:1")).await.unwrap_err();
         assert!(matches!(&why, LookupError::Other(text) if text.contains("was not followed")), "{why:?}");
+    }
+
+    #[tokio::test]
+    async fn a_signed_manifest_of_schema_1_is_named() {
+        let kind = "application/vnd.docker.distribution.manifest.v1+prettyjws";
+        let fake = Fake::new(move |_| {
+            status(200).with("content-type", kind).with("docker-content-digest", sha(b"payload")).body("{}")
+        });
+        let why = fake.registry(CredentialStore::default()).look(&image("r.example/a:1")).await.unwrap_err();
+        assert!(why.text().contains("old format") && why.hint("r.example").contains("push it again"), "{why:?}");
     }
 }

@@ -15,8 +15,8 @@ use pinnace_core::registry::{LookupError, Tags};
 
 /// The requested page size. Registries may return fewer names.
 const PAGE: usize = 1000;
-/// The maximum number of pages read.
-const PAGES: usize = 50;
+/// The maximum number of pages read: Quay serves 100 names a page.
+const PAGES: usize = NAMES / 100 + 1;
 /// The maximum number of names kept.
 const NAMES: usize = 20_000;
 /// The time after which no further page is requested.
@@ -262,7 +262,7 @@ mod tests {
         let turn = nth.clone();
         let empty = Fake::new(move |_| next(format!("/v2/pg/tags/list?next={}", turn()))(page(&[])));
         let tags = empty.registry(CredentialStore::default()).tags(&image("reg.example/pg")).await.unwrap();
-        assert_eq!((tags.names.len(), tags.cut, empty.lines().len()), (0, true, 50));
+        assert_eq!((tags.names.len(), tags.cut, empty.lines().len()), (0, true, 201));
         // More names than the limit.
         let many = Fake::new(|_| page(&(0..20_500).map(|nth| format!("t{nth}")).collect::<Vec<_>>()));
         let tags = many.registry(CredentialStore::default()).tags(&image("reg.example/pg")).await.unwrap();
@@ -309,5 +309,21 @@ mod tests {
         let fake = Fake::new(|came| if query(came, "n").is_some() { status(400) } else { page(&["a".into()]) });
         let tags = fake.registry(CredentialStore::default()).tags(&image("10.0.0.1:5000/pg")).await.unwrap();
         assert_eq!(tags, Tags { names: vec!["a".into()], cut: false });
+    }
+
+    #[tokio::test]
+    async fn small_pages_do_not_cut_a_list() {
+        let fake = Fake::new(|came| {
+            let page: usize = came.path.split_once("page=").map_or(0, |(_, page)| page.parse().unwrap());
+            let names: Vec<String> = (0..100).map(|nth| format!("{page}.{nth}")).collect();
+            let answer = status(200).body(serde_json::json!({ "tags": names }).to_string());
+            if page < 59 {
+                answer.with("link", format!("</v2/a/tags/list?page={}>; rel=\"next\"", page + 1))
+            } else {
+                answer
+            }
+        });
+        let tags = fake.registry(CredentialStore::default()).tags(&image("r.example/a")).await.unwrap();
+        assert_eq!((tags.names.len(), tags.cut), (6000, false));
     }
 }

@@ -2,6 +2,7 @@
 
 pub(super) use std::collections::BTreeMap;
 pub(super) use std::convert::Infallible;
+pub(super) use std::path::PathBuf;
 pub(super) use std::sync::atomic::{AtomicBool, Ordering};
 pub(super) use std::time::Duration;
 

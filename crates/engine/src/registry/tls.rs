@@ -1,42 +1,51 @@
-//! The certificate authorities trusted for registries: the system's roots, else those compiled in, and Docker's own
-//! per registry.
+//! The TLS settings for registries: the system's authorities, and Docker's own with client certificates for each registry.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use futures_util::future::BoxFuture;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::{ClientConfig, RootCertStore};
-use tokio::sync::OnceCell;
-
-use super::ConnectionPolicy;
-use crate::http::{TlsConfigProvider, client_config, system_roots};
+use rustls::ClientConfig;
 use tokio::task::spawn_blocking;
 
-/// The folder in which Docker keeps extra certificate authorities, with a subfolder for each registry:
-/// `<host[:port]>/*.crt` (docs.docker.com, "Verify repository client with certificates").
-pub const DOCKER_CERTS: &str = "/etc/docker/certs.d";
+use super::{ConnectionPolicy, lock};
+use crate::docker::EndpointInputs;
+use crate::http::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};
+
+/// The folder in which Docker keeps certificates, with a subfolder for each registry: `<host[:port]>/*.crt` are authorities,
+/// and `*.cert` with `*.key` is the client's (docs.docker.com, "Verify repository client with certificates").
+pub(super) const DOCKER_CERTS: &str = "/etc/docker/certs.d";
 
 type TlsConfigResult = Result<Arc<ClientConfig>, String>;
 
-/// The TLS settings per registry, loaded on first use and cached.
+/// The TLS settings per registry. They are kept until a file of that registry is added, changed or removed.
 #[derive(Default)]
 pub struct RegistryTls {
-    certs: Option<PathBuf>,
-    policy: ConnectionPolicy,
-    roots: OnceCell<Arc<RootCertStore>>,
-    hosts: Mutex<HashMap<String, Arc<OnceCell<TlsConfigResult>>>>,
+    certs: Vec<PathBuf>,
+    pub(super) policy: ConnectionPolicy,
+    system: Arc<OnceLock<Trust>>,
+    hosts: Arc<Mutex<HashMap<String, (Files, TlsConfigResult)>>>,
 }
 
+/// The files of a registry's folders, with the times of their last change.
+type Files = Vec<(PathBuf, Option<std::time::SystemTime>)>;
+
 impl RegistryTls {
-    /// Creates settings that trust the system's roots and those in the folders of `certs` ([`DOCKER_CERTS`]).
-    pub fn new(certs: Option<PathBuf>) -> Self {
-        Self { certs, ..Self::default() }
+    /// Creates settings that trust the system's roots and those in the subfolders of `certs`.
+    pub(crate) fn new(certs: impl IntoIterator<Item = PathBuf>) -> Self {
+        Self { certs: certs.into_iter().collect(), ..Self::default() }
     }
 
-    /// Leaves the certificates of the registries unchecked that the policy declares insecure.
+    /// Creates the settings of this machine: the folders of an engine run by root, of a rootless one and of Docker Desktop, and
+    /// the proxies of the environment.
+    pub fn of_machine() -> Self {
+        let rootless = directories::BaseDirs::new().map(|folders| folders.config_dir().join("docker"));
+        let own = rootless.into_iter().chain(EndpointInputs::from_env(None, None).config_dir);
+        let policy = ConnectionPolicy { proxies: super::Proxies::from_env(), ..ConnectionPolicy::default() };
+        Self::new(own.map(|folder| folder.join("certs.d")).chain([DOCKER_CERTS.into()])).with_policy(policy)
+    }
+
+    /// Leaves the certificates of the registries unchecked that the policy declares insecure, and uses its proxies.
     #[must_use]
     pub(super) fn with_policy(self, policy: ConnectionPolicy) -> Self {
         Self { policy, ..self }
@@ -44,27 +53,19 @@ impl RegistryTls {
 
     /// Returns the settings for one registry, `host[:port]`.
     async fn of(&self, authority: &str) -> TlsConfigResult {
-        let cell = {
-            let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);
-            hosts.entry(authority.to_owned()).or_default().clone()
+        let folders: Vec<PathBuf> = self.certs.iter().map(|certs| certs.join(authority)).collect();
+        let system = (!self.policy.is_insecure(authority)).then(|| self.system.clone());
+        let (hosts, authority) = (self.hosts.clone(), authority.to_owned());
+        let load = move || {
+            let files: Files = folders.iter().flat_map(|folder| files_in(folder)).collect();
+            if let Some((_, config)) = lock(&hosts).get(&authority).filter(|(known, _)| *known == files) {
+                return config.clone();
+            }
+            let config = make(system.as_ref().map(|system| system.get_or_init(Trust::of_system)), &files);
+            lock(&hosts).insert(authority, (files, config.clone()));
+            config
         };
-        let none = || Arc::new(RootCertStore::empty());
-        let roots = self
-            .roots
-            .get_or_init(|| async { spawn_blocking(|| Arc::new(system_roots())).await.ok().unwrap_or_else(none) })
-            .await;
-        if self.policy.is_insecure(authority) {
-            let unchecked = || client_config(None).map(|it| with_http2(it.with_no_client_auth()));
-            return cell.get_or_init(|| async { unchecked().map_err(|error| error.to_string()) }).await.clone();
-        }
-        cell.get_or_init(|| async {
-            let (roots, folder) = (roots.clone(), self.certs.as_ref().map(|certs| certs.join(authority)));
-            spawn_blocking(move || make(&roots, folder.as_deref()))
-                .await
-                .unwrap_or(Err("pinnace is shutting down".to_owned()))
-        })
-        .await
-        .clone()
+        spawn_blocking(load).await.unwrap_or(Err("pinnace is shutting down".to_owned()))
     }
 }
 
@@ -74,37 +75,29 @@ impl TlsConfigProvider for RegistryTls {
     }
 }
 
-fn make(roots: &Arc<RootCertStore>, folder: Option<&Path>) -> TlsConfigResult {
-    let extra = folder.map(extra_roots).unwrap_or_default();
-    let roots = if extra.is_empty() {
-        roots.clone()
-    } else {
-        let mut more = RootCertStore::clone(roots);
-        more.add_parsable_certificates(extra);
-        Arc::new(more)
+fn files_in(folder: &Path) -> Files {
+    let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut files: Files =
+        paths.map(|path| (path.clone(), path.metadata().and_then(|data| data.modified()).ok())).collect();
+    files.sort();
+    files
+}
+
+/// Makes the settings from a registry's files. One that cannot be read is left out: keys are often for root alone, and the
+/// registry may not ask for one.
+fn make(system: Option<&Trust>, files: &Files) -> TlsConfigResult {
+    let ending = |end: &'static str| {
+        files.iter().map(|(path, _)| path).filter(move |path| path.extension().is_some_and(|it| it == end))
     };
-    let builder = client_config(Some(roots)).map_err(|error| error.to_string())?;
-    Ok(with_http2(builder.with_no_client_auth()))
-}
-
-/// Offers HTTP/2 in the handshake (RFC 7301).
-fn with_http2(mut config: ClientConfig) -> Arc<ClientConfig> {
+    let report = |why: &String| tracing::warn!("{why}");
+    let own = ending("crt").filter_map(|path| read_certificates(path).inspect_err(report).ok()).flatten();
+    let trust = system.map(|system| system.clone().with(own.collect()));
+    let identity =
+        ending("cert").find_map(|path| read_identity(path, &path.with_extension("key")).inspect_err(report).ok());
+    let mut config = client_config(trust, identity).map_err(|error| error.to_string())?;
+    // HTTP/2 is offered in the handshake (RFC 7301).
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Arc::new(config)
-}
-
-fn extra_roots(folder: &Path) -> Vec<CertificateDer<'static>> {
-    let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
-    let crt = files.filter(|path| path.extension().is_some_and(|it| it == "crt"));
-    crt.filter_map(|path| match CertificateDer::pem_file_iter(&path) {
-        Ok(certs) => Some(certs.filter_map(Result::ok).collect::<Vec<_>>()),
-        Err(error) => {
-            tracing::warn!(path = %path.display(), %error, "a registry's certificate could not be read");
-            None
-        }
-    })
-    .flatten()
-    .collect()
+    Ok(Arc::new(config))
 }
 
 #[cfg(test)]
@@ -168,7 +161,12 @@ mod tests {
 
         let why = registry(None, "").look(&wanted).await.unwrap_err();
         let LookupError::Unreachable(text) = why else { panic!("{why:?}") };
-        assert_eq!(text, format!("no TLS with {host}: invalid peer certificate: UnknownIssuer"));
+        assert_eq!(
+            text,
+            format!(
+                "no TLS with {host}: its certificate is not signed by a known CA: put the CA into /etc/docker/certs.d/{host}/ca.crt"
+            )
+        );
     }
 
     #[tokio::test]

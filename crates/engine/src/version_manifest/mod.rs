@@ -8,7 +8,7 @@
 mod built_in;
 
 use std::fs;
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,6 +21,7 @@ use tokio::time::Instant;
 use crate::clock;
 use crate::private_files::private_folder;
 use crate::registry::{RegistryTransport, UrlDownloader};
+use crate::text_files::{FileKind, read_text};
 use pinnace_core::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::hex;
@@ -151,14 +152,7 @@ fn read_file(path: &Path, host: &str) -> Result<VersionManifest, String> {
 
 /// Reads a file's text and the time it was written.
 fn read(path: &Path) -> io::Result<(String, Option<Time>)> {
-    let file = fs::File::open(path)?;
-    let at = file.metadata()?.modified().ok().map(clock::at);
-    let mut text = String::new();
-    file.take(MOST as u64 + 1).read_to_string(&mut text)?;
-    if text.len() > MOST {
-        return Err(io::Error::other(format!("larger than {MOST} bytes")));
-    }
-    Ok((text, at))
+    Ok((read_text(path, FileKind::VersionManifest)?, fs::metadata(path)?.modified().ok().map(clock::at)))
 }
 
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
@@ -386,8 +380,8 @@ mod tests {
 
         fs::write(&path, manifest("pg:1", 2)).unwrap();
         assert_eq!(versions.get().await.unwrap_err(), format!("{told}: unsupported schema_version 2 (want 1)"));
-        fs::write(&path, vec![b' '; MOST + 1]).unwrap();
-        assert_eq!(versions.get().await.unwrap_err(), format!("{told}: cannot be read: larger than 4194304 bytes"));
+        fs::write(&path, vec![b' '; 2 * MOST]).unwrap();
+        assert_eq!(versions.get().await.unwrap_err(), format!("{told}: cannot be read: it is larger than 4.2 MB"));
     }
 
     #[tokio::test(start_paused = true)]

@@ -101,7 +101,8 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Tags(..)
         | FactUpdate::Engine(..)
         | FactUpdate::Versions(_)
-        | FactUpdate::Secret(..)
+        | FactUpdate::Exists(..)
+        | FactUpdate::Comparison(..)
         | FactUpdate::Database(..)
         | FactUpdate::Login(..) => None,
     };

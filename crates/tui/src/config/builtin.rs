@@ -6,19 +6,16 @@ use super::source_text::SourceText;
 /// contains only what is below its manifest.
 macro_rules! texts {
     ($($file:literal),+ $(,)?) => {
-        &[$(SourceText {
-            file: concat!("(built in) ", $file),
-            text: include_str!(concat!("../../", $file)),
-        },)+]
+        [$(SourceText::new(concat!("(built in) ", $file), include_str!(concat!("../../", $file))),)+]
     };
 }
 
 /// The compiled-in keymaps.
-pub(crate) const KEYMAPS: &[SourceText<'static>] =
+pub(crate) static KEYMAPS: [SourceText<'static>; 3] =
     texts!["keymaps/default.toml", "keymaps/vim.toml", "keymaps/emacs.toml"];
 
 /// The compiled-in themes.
-pub(crate) const THEMES: &[SourceText<'static>] = texts![
+pub(crate) static THEMES: [SourceText<'static>; 5] = texts![
     "themes/night.toml",
     "themes/day.toml",
     "themes/contrast.toml",

@@ -49,8 +49,8 @@ impl<'t> FileCatalog<'t> {
         let mut next = self.find(name);
         while let Some(text) = next {
             let table = text.parse(warnings);
-            let parent = self.parent(text, &table, warnings);
-            layers.push(ParsedFile { text, table });
+            let parent = self.parent(text.clone(), &table, warnings);
+            layers.push(ParsedFile { text: text.clone(), table });
             next = parent.and_then(|parent| {
                 let circle = layers.iter().any(|layer| layer.text == parent);
                 if !circle && layers.len() < DEEPEST {
@@ -71,7 +71,7 @@ impl<'t> FileCatalog<'t> {
     }
 
     fn find(&self, name: &str) -> Option<SourceText<'t>> {
-        let own = self.user.iter().copied().find(|text| text.name() == name);
+        let own = self.user.iter().find(|text| text.name() == name).cloned();
         own.or_else(|| builtin(self.builtin, name))
     }
 
@@ -92,7 +92,7 @@ impl<'t> FileCatalog<'t> {
         let Some(entry) = entries.iter().find(|entry| entry.key == "inherits") else {
             return implied();
         };
-        match self.inherited(text, entry) {
+        match self.inherited(text.clone(), entry) {
             Ok(parent) => parent,
             Err(warning) => {
                 warnings.push(warning);
@@ -122,18 +122,18 @@ impl<'t> FileCatalog<'t> {
 }
 
 fn builtin<'t>(texts: &'static [SourceText<'static>], name: &str) -> Option<SourceText<'t>> {
-    texts.iter().copied().find(|text| text.name() == name)
+    texts.iter().find(|text| text.name() == name).cloned()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const BUILTIN: &[SourceText<'static>] =
-        &[SourceText { file: "root.toml", text: "" }, SourceText { file: "other.toml", text: "inherits = \"root\"" }];
+    static BUILTIN: [SourceText<'static>; 2] =
+        [SourceText::new("root.toml", ""), SourceText::new("other.toml", "inherits = \"root\"")];
 
     fn chain(name: &str, user: &[SourceText<'_>]) -> (String, Vec<String>) {
-        let shelf = FileCatalog { word: "theme", root: "root", builtin: BUILTIN, user };
+        let shelf = FileCatalog { word: "theme", root: "root", builtin: &BUILTIN, user };
         let mut warnings = Vec::new();
         let layers = shelf.layers(name, &mut warnings);
         let files: Vec<_> = layers.iter().map(|layer| layer.text.file).collect();
@@ -143,11 +143,11 @@ mod tests {
     #[test]
     fn follows_what_files_stand_on() {
         let user = [
-            SourceText { file: "u/mine.toml", text: "" },
-            SourceText { file: "u/other.toml", text: "" },
-            SourceText { file: "u/root.toml", text: "inherits = \"root\"" },
-            SourceText { file: "u/on.toml", text: "inherits = \"mine\"" },
-            SourceText { file: "u/bare.toml", text: "inherits = \"none\"" },
+            SourceText::new("u/mine.toml", ""),
+            SourceText::new("u/other.toml", ""),
+            SourceText::new("u/root.toml", "inherits = \"root\""),
+            SourceText::new("u/on.toml", "inherits = \"mine\""),
+            SourceText::new("u/bare.toml", "inherits = \"none\""),
         ];
         for (name, expected) in [
             ("mine", "root.toml < u/mine.toml"),
@@ -164,10 +164,10 @@ mod tests {
     #[test]
     fn warns_of_circles_and_unknown_names_and_goes_on() {
         let user = [
-            SourceText { file: "u/a.toml", text: "inherits = \"b\"" },
-            SourceText { file: "u/b.toml", text: "inherits = \"a\"" },
-            SourceText { file: "u/c.toml", text: "inherits = \"rot\"" },
-            SourceText { file: "u/d.toml", text: "inherits = 3" },
+            SourceText::new("u/a.toml", "inherits = \"b\""),
+            SourceText::new("u/b.toml", "inherits = \"a\""),
+            SourceText::new("u/c.toml", "inherits = \"rot\""),
+            SourceText::new("u/d.toml", "inherits = 3"),
         ];
         for (name, expected, message) in [
             ("a", "root.toml < u/b.toml < u/a.toml", "`b` inherits from itself in a cycle"),

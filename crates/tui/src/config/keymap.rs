@@ -167,7 +167,6 @@ impl Keymap {
 
     fn overlay(&mut self, layer: &ParsedFile<'_>, warnings: &mut Vec<ConfigWarning>) {
         let text = &layer.text;
-        let line_starts = text.line_starts();
         for section in in_order(&layer.table) {
             if section.key == "inherits" {
                 continue;
@@ -184,7 +183,7 @@ impl Keymap {
                 continue;
             };
             for entry in in_order(table) {
-                match row(text, &line_starts, context, &entry).and_then(|row| self.insert(row)) {
+                match row(text, context, &entry).and_then(|row| self.insert(row)) {
                     Ok(()) => {}
                     Err(warning) => warnings.push(warning),
                 }
@@ -258,12 +257,7 @@ fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
 }
 
 /// Reads one binding of a section.
-fn row(
-    text: &SourceText<'_>,
-    line_starts: &[usize],
-    context: KeyContext,
-    entry: &TomlEntry<'_, '_>,
-) -> Result<KeymapEntry, ConfigWarning> {
+fn row(text: &SourceText<'_>, context: KeyContext, entry: &TomlEntry<'_, '_>) -> Result<KeymapEntry, ConfigWarning> {
     let keys: KeySequence = entry.key.parse().map_err(|error: super::KeyParseError| {
         // The position is inside the quotes; bare keys have none.
         let quote = usize::from(entry.key_span.len() > entry.key.len());
@@ -281,7 +275,7 @@ fn row(
             return Err(text.warning(&entry.span, format!("unknown action `{name}`"), hint));
         }
     };
-    let at = text.place_with(line_starts, entry.key_span.start);
+    let at = text.place(entry.key_span.start);
     Ok(KeymapEntry { context, keys, action, at })
 }
 
@@ -290,7 +284,7 @@ const ROOT: &str = "default";
 
 /// Combines the compiled-in keymaps with the user's.
 fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    FileCatalog { word: "keymap", root: ROOT, builtin: builtin::KEYMAPS, user }
+    FileCatalog { word: "keymap", root: ROOT, builtin: &builtin::KEYMAPS, user }
 }
 
 // The key table: what each key does, and where.
@@ -334,7 +328,7 @@ mod tests {
     use super::*;
 
     fn keymap(text: &str) -> (Keymap, Vec<ConfigWarning>) {
-        Keymap::load("mine", &[SourceText { file: "keymaps/mine.toml", text }])
+        Keymap::load("mine", &[SourceText::new("keymaps/mine.toml", text)])
     }
 
     fn press(map: &Keymap, context: KeyContext, keys: &str) -> KeyMatch {

@@ -58,7 +58,7 @@ pub const CONFIG_TEMPLATE: &str = include_str!("template.toml");
 /// contracts, each once.
 pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
     let names = AvailableNames { keymaps: Keymap::names(&texts.keymaps), themes: Theme::names(&texts.themes) };
-    let (settings, mut warnings) = match texts.settings {
+    let (settings, mut warnings) = match texts.settings.clone() {
         Some(text) => Settings::parse(text, &names),
         None => (Settings::default(), Vec::new()),
     };
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn the_template_explains_every_key_and_each_of_its_lines_is_valid() {
         let parse = |text: &str| {
-            let texts = ConfigTexts { settings: Some(SourceText { file: "c", text }), ..ConfigTexts::default() };
+            let texts = ConfigTexts { settings: Some(SourceText::new("c", text)), ..ConfigTexts::default() };
             let (config, warnings) = load(&texts);
             (config.settings, warnings)
         };
@@ -159,15 +159,12 @@ mod tests {
     fn no_file_takes_the_keys_or_the_colours_away() {
         let names: Vec<_> = (0..40).map(|at| format!("themes/t{at}.toml")).collect();
         let chain: Vec<_> = (1..=40).map(|at| format!("inherits = 't{at}'\n")).collect();
-        let themes = names.iter().zip(&chain).map(|(file, text)| SourceText { file, text }).collect();
+        let themes = names.iter().zip(&chain).map(|(file, text)| SourceText::new(file, text)).collect();
         let junk = "\u{1b}[2J = [[[\n'\u{9b}' = 'quit'\nx y z\n".repeat(1000);
         let deep = format!("[fleet]\nx = {}{}\n", "[".repeat(5000), "]".repeat(5000));
         let texts = ConfigTexts {
-            settings: Some(SourceText { file: "config.toml", text: "theme = 't0'\nkeymap = 'junk'\n" }),
-            keymaps: vec![
-                SourceText { file: "keymaps/junk.toml", text: &junk },
-                SourceText { file: "keymaps/deep.toml", text: &deep },
-            ],
+            settings: Some(SourceText::new("config.toml", "theme = 't0'\nkeymap = 'junk'\n")),
+            keymaps: vec![SourceText::new("keymaps/junk.toml", &junk), SourceText::new("keymaps/deep.toml", &deep)],
             themes,
             contracts: Vec::new(),
         };
@@ -184,16 +181,13 @@ mod tests {
     #[test]
     fn everything_a_user_wrote_is_used_and_complained_of_once() {
         let texts = ConfigTexts {
-            settings: Some(SourceText { file: "config.toml", text: "theme = 'mine'\nkeymap = 'emacs'\n" }),
-            keymaps: vec![SourceText {
-                file: "keymaps/default.toml",
-                text: "[fleet]\nx = 'fly'\nz = 'none'\nX = 'logs'\n",
-            }],
+            settings: Some(SourceText::new("config.toml", "theme = 'mine'\nkeymap = 'emacs'\n")),
+            keymaps: vec![SourceText::new("keymaps/default.toml", "[fleet]\nx = 'fly'\nz = 'none'\nX = 'logs'\n")],
             themes: vec![
-                SourceText { file: "themes/mine.toml", text: "inherits = 'base'\n" },
-                SourceText { file: "themes/base.toml", text: "[roles]\nfailng = 1\ndim = 8\n" },
+                SourceText::new("themes/mine.toml", "inherits = 'base'\n"),
+                SourceText::new("themes/base.toml", "[roles]\nfailng = 1\ndim = 8\n"),
             ],
-            contracts: vec![SourceText { file: "contracts/api.toml", text: "size = '1 MB'\nsixe = 2\n" }],
+            contracts: vec![SourceText::new("contracts/api.toml", "size = '1 MB'\nsixe = 2\n")],
         };
         let (config, warnings) = load(&texts);
         let messages: Vec<_> = warnings.iter().map(|warning| warning.message.as_str()).collect();

@@ -59,7 +59,7 @@ impl Theme {
 
 /// Combines the compiled-in themes with the user's.
 fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
-    FileCatalog { word: "theme", root: ROOT, builtin: builtin::THEMES, user }
+    FileCatalog { word: "theme", root: ROOT, builtin: &builtin::THEMES, user }
 }
 
 #[cfg(test)]
@@ -83,7 +83,7 @@ mod tests {
     }
 
     fn mine(text: &str) -> (Theme, Vec<String>) {
-        let (theme, warnings) = Theme::load("mine", &[SourceText { file: "mine.toml", text }]);
+        let (theme, warnings) = Theme::load("mine", &[SourceText::new("mine.toml", text)]);
         (theme, warnings.iter().map(ToString::to_string).collect())
     }
 

@@ -113,7 +113,7 @@ impl std::fmt::Display for Unavailable {
             Self::NoDrift => "no drift in the selected row",
             Self::RunsIt => "the service already has this image",
             Self::NoWarnings => "the plan has no warnings",
-            Self::AllVerified => "no unit of this plan rolls back to an unverified image",
+            Self::AllVerified => "no unit of this plan has an unverified image",
             Self::NothingPlanned => "the plan has no unit that this applies to",
             Self::NoRedeploy => "only in the plan of a redeploy",
             Self::NoScaling => "this plan does not set the number of replicas: leave it first",

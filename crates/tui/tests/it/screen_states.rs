@@ -261,6 +261,9 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         }
         FactQuery::Packages(_)
         | FactQuery::Secret { .. }
+        | FactQuery::Local(_)
+        | FactQuery::Comparison(_)
+        | FactQuery::Public(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)
         | FactQuery::Journal

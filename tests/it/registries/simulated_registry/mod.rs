@@ -281,6 +281,8 @@ async fn a_limit_with_its_end() {
     let (client, wanted) = (client(&sim), image(&format!("{OPEN}/a/b:1")));
     assert_eq!(client.look(&wanted).await.err(), Some(LookupError::RateLimited));
     misbehave(&sim, "fine", 0.0);
+    assert_eq!(client.look(&wanted).await.err(), Some(LookupError::RateLimited), "it was told to wait");
+    tokio::time::sleep(std::time::Duration::from_secs(30)).await;
     client.look(&wanted).await.unwrap();
 }
 

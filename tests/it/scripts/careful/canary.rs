@@ -88,7 +88,11 @@ async fn another_deploy_supersedes_a_hold() {
             });
             let operator = swarm.at("node-2");
             if way == "resume" || keeps_policy {
-                says(&resume(&operator, "shop", &["--continue"]).await.exit(1), "during the hold, which ended it");
+                let offered = resume(&operator, "shop", &[]).await.exit(3);
+                says(&offered, "is superseded");
+                assert_eq!(offered.out.contains("stands still"), keeps_policy, "{offered:?}");
+                let order = if way == "resume" { "--keep" } else { "--continue" };
+                says(&resume(&operator, "shop", &[order]).await.exit(1), "during the hold, which ended it");
             } else {
                 says(
                     &operator.run(&["redeploy", "shop_api", "--ack"]).await.exit(0),
@@ -108,7 +112,9 @@ async fn a_hold_does_not_stand_in_the_way_of_a_rollback() {
         let (good, bad) = (swarm.image("app:1").1, swarm.image("app:crashes").1);
         meddle(&swarm, "shop_api", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(bad));
         pass(120).await;
+        says(&swarm.at("node-2").run(&["rollback", target, "--dry-run"]).await, "take the canary of shop_web back");
         let said = swarm.at("node-2").run(&["rollback", target, "--ack"]).await.exit(0);
+        assert!(!said.out.contains("problem:"), "{said:?}");
         says(&said, "take the canary of shop_web back");
         assert_eq!((running(&swarm, "1").await.len(), policies(&swarm).await), (6, before));
         let spec: serde_json::Value = serde_json::from_str(&swarm.spec("shop_api").await).unwrap();

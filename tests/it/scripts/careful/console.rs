@@ -48,6 +48,20 @@ async fn a_hold_in_a_console_is_decided_from_elsewhere() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_console_compares_the_tasks_of_a_hold_that_a_verb_left() {
+    let swarm = shop("");
+    apply(&swarm.at("node-2"), "2", &["--canary", "1"]).await.exit(5);
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the row", 30, |text| text.contains("held, 1 of 6 new") && !text.contains("pending")).await;
+    desk.press("/");
+    desk.type_in("web");
+    desk.press("enter G R");
+    desk.wait("the comparison", 30, |text| text.contains("tasks running             1             5")).await;
+    meddle(&swarm, "shop_web", |spec| spec["Labels"]["edited"] = json!("yes"));
+    desk.wait("the spread", 120, |text| text.contains("2 tasks are new, not 1")).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_rollback_of_another_service_ends_the_hold_of_this_console() {
     let swarm = shop("");
     let mut desk = held(&swarm).await;

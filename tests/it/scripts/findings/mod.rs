@@ -281,6 +281,8 @@ fn no_finding_is_left_out() {
         Code::ControlPlaneRefuses,
         Code::SpecFromFile,
         Code::ControlPlaneRestarts,
+        Code::NotChecked,
+        Code::StoredLogin,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");
@@ -319,7 +321,10 @@ async fn in_a_world_without_fault_nothing_of_it_comes_up() {
         let told = set.told(&case, pins, 3).await;
         let codes: Vec<&str> = told.iter().map(|finding| finding["code"].as_str().unwrap()).collect();
         let usual = ["newer-version", "runs-by-tag", "no-credentials", "will-be-overwritten", "nothing-to-do"];
-        assert!(codes.iter().all(|code| usual.contains(code)), "{group}: {codes:?}");
+        assert!(
+            codes.iter().all(|code| usual.contains(code) || (group, *code) == ("vault", "not-checked")),
+            "{group}: {codes:?}"
+        );
     }
 }
 

@@ -12,7 +12,7 @@ use crate::scripts::*;
 async fn planned(operator: &Operator, service: &str) -> Plan {
     let cluster = &operator.given.cluster;
     let mut world = cluster.world().await.unwrap();
-    let group = selector::group(&world, "shop").unwrap();
+    let group = selector::target(&world, "shop").unwrap().0;
     let text = set("", &PinScope::Service(service.to_owned()), &format!("{HUB}/app:2"));
     let goal = Goal::Pins { group, text, set: std::collections::BTreeSet::new() };
     cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut Facts::default()).await.unwrap().plan

@@ -87,6 +87,7 @@ impl Someone {
             cache: None,
             limits: RegistryLimits::default(),
             user_agent: String::new(),
+            ..ConnectionPolicy::default()
         };
         let dial = dial(&line.stage.swarm.sim);
         let cluster = Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()));

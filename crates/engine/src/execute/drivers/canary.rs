@@ -141,7 +141,7 @@ impl ChangeRun {
         }
         if hold.compared.is_none_or(|last| seen.now >= last + COMPARED) {
             hold.compared = Some(seen.now);
-            let comparison = self.cluster.compare(step, probe.answers.clone()).await;
+            let comparison = self.cluster.compare(&step.comparison_query(), probe.answers.clone()).await;
             comparison.into_iter().for_each(|comparison| self.emit(ChangeEventKind::Compared { unit, comparison }));
         }
         if !is_ordered && self.progress.asking.is_none() {
@@ -164,13 +164,7 @@ impl ChangeRun {
                 as u64;
         if new > canary.tasks.max(hold.told) {
             hold.told = new;
-            watch.note(
-                self,
-                format!(
-                    "{new} tasks are new, not {}: an election, a drain, a crash or another client's edit moved more",
-                    canary.tasks
-                ),
-            );
+            watch.note(self, pinnace_core::change::describe_spread(new, canary.tasks));
         }
     }
 }

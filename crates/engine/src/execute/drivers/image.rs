@@ -47,10 +47,10 @@ impl SpecEditor for ImageStep {
     }
 
     /// Looks the image up again. A registry that does not answer only gives a note, as it answered when the plan was made. Nothing
-    /// is looked up for a rollback, or for an update that is already in the spec.
+    /// is looked up for a rollback, for an image that was accepted without its registry, or for an update that is already in the spec.
     async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         let Turn { at, step, direction } = turn;
-        if direction == Direction::Back || step.action != StepAction::Update {
+        if direction == Direction::Back || step.action != StepAction::Update || self.unchecked.is_some() {
             return Ok(None);
         }
         let has_landed = |now: ServiceRevision| now.fields(turn) == EditedFieldsState::Target;

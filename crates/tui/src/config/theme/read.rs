@@ -51,7 +51,7 @@ pub(super) fn styles(layers: &[ParsedFile<'_>], warnings: &mut Vec<ConfigWarning
 
 impl<'t> MergedTheme<'t> {
     fn overlay(&mut self, layer: &ParsedFile<'t>, warnings: &mut Vec<ConfigWarning>) {
-        let text = layer.text;
+        let text = layer.text.clone();
         for section in in_order(&layer.table) {
             match (section.key, section.value) {
                 ("inherits", _) => {}
@@ -65,7 +65,7 @@ impl<'t> MergedTheme<'t> {
                 }
                 ("roles", DeValue::Table(table)) => {
                     for entry in in_order(table) {
-                        self.role(text, &entry, warnings);
+                        self.role(&text, &entry, warnings);
                     }
                 }
                 ("palette" | "roles", _) => warnings.push(section.mistyped(&text, "a section")),
@@ -77,20 +77,20 @@ impl<'t> MergedTheme<'t> {
         }
     }
 
-    fn role(&mut self, text: SourceText<'t>, entry: &TomlEntry<'_, 't>, warnings: &mut Vec<ConfigWarning>) {
+    fn role(&mut self, text: &SourceText<'t>, entry: &TomlEntry<'_, 't>, warnings: &mut Vec<ConfigWarning>) {
         let Some(role) = StyleRole::from_name(entry.key) else {
             let message = format!("unknown role `{}`", entry.key);
             warnings.push(text.warning(&entry.key_span, message, did_you_mean(entry.key, StyleRole::names())));
             return;
         };
-        let mut draft = UnresolvedStyle { text, fg: None, bg: None, modifiers: Modifier::empty() };
+        let mut draft = UnresolvedStyle { text: text.clone(), fg: None, bg: None, modifiers: Modifier::empty() };
         match entry.value {
             DeValue::Table(table) => {
                 for part in in_order(table) {
                     draft.part(&part, warnings);
                 }
             }
-            _ => draft.fg = keep(color_text(&text, entry), warnings),
+            _ => draft.fg = keep(color_text(text, entry), warnings),
         }
         self.roles.insert(role, draft);
     }
@@ -115,7 +115,7 @@ impl<'t> MergedTheme<'t> {
 
 impl UnresolvedStyle<'_> {
     fn part(&mut self, part: &TomlEntry<'_, '_>, warnings: &mut Vec<ConfigWarning>) {
-        let text = self.text;
+        let text = self.text.clone();
         match part.key {
             "fg" => self.fg = keep(color_text(&text, part), warnings),
             "bg" => self.bg = keep(color_text(&text, part), warnings),

@@ -359,6 +359,11 @@ impl Screen for ChangeScreenState {
                 "detach now"
             }
             Action::ContinuePastFailure if is_held() => "release the rest",
+            Action::Rollback
+                if is_held() && shown(model, self).is_some_and(|seen| seen.progress.carries_beside_hold()) =>
+            {
+                "roll back all"
+            }
             Action::Rollback if is_held() => "take canary back",
             Action::Rollback if shown(model, self).is_some_and(|seen| seen.returns()) => "undo rollback",
             Action::Rollback if check_order(model, self, OperatorCommand::Stop).is_ok() => "roll back now",
@@ -431,7 +436,13 @@ impl Screen for ChangeScreenState {
 
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
         let entry = shown(model, self).and_then(|shown| shown.entry).filter(|entry| entry.record.is_none());
-        entry.map(|entry| FactQuery::Record(entry.slot.change.clone())).into_iter().collect()
+        // Whoever carries a change out compares its tasks; nobody does for one that a verb left held.
+        let held = |seen: ShownChange<'_>| {
+            let at = seen.progress.held().filter(|at| seen.progress.steps[*at].comparison.is_none())?;
+            Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.image()?.comparison_query()))
+        };
+        let record = entry.map(|entry| FactQuery::Record(entry.slot.change.clone()));
+        record.into_iter().chain(shown(model, self).and_then(held)).collect()
     }
 
     fn line(&self, what: FooterInputPurpose) -> Option<&str> {

@@ -402,7 +402,12 @@ fn problem_parts(
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
     let role = if wrong.waits { StyleRole::Waiting } else { symbols::state_role(row.state) };
-    let lead = if wrong.waits && row.state != HealthState::Pending { "pending: " } else { "" };
+    let lead = if wrong.waits && !matches!(row.state, HealthState::Pending | HealthState::Held | HealthState::HeldLong)
+    {
+        "pending: "
+    } else {
+        ""
+    };
     let age = wrong.at.filter(|_| aged).map(|at| ago_words(model, Some(at))).unwrap_or_default();
     let room = room.saturating_sub(width(&age));
     let is_cut = width(lead) + width(&wrong.text) > room;

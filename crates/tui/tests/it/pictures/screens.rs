@@ -32,7 +32,7 @@ fn one_colour_a_role() -> Theme {
         let kind = if overlay { "bg" } else { "fg" };
         writeln!(text, "{} = {{ {kind} = {} }}", role.name(), at + 16).unwrap();
     }
-    let (theme, warnings) = Theme::load("test", &[SourceText { file: "test.toml", text: &text }]);
+    let (theme, warnings) = Theme::load("test", &[SourceText::new("test.toml", &text)]);
     assert_eq!(warnings, []);
     theme
 }
@@ -314,7 +314,7 @@ fn forty_services_fit_the_first_page_where_it_matters() {
 #[test]
 fn a_cluster_with_an_accent_has_a_badge() {
     let text = "[[accent]]\ncluster = 'prod*'\nword = 'PRODUCTION'\n";
-    let texts = ConfigTexts { settings: Some(SourceText { file: "config.toml", text }), ..ConfigTexts::default() };
+    let texts = ConfigTexts { settings: Some(SourceText::new("config.toml", text)), ..ConfigTexts::default() };
     let mut state = night(80, 24);
     state.model.config.settings = pinnace_tui::config::load(&texts).0.settings;
     press(&mut state, "h");

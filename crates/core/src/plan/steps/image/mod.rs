@@ -8,6 +8,7 @@ pub mod pace;
 pub(super) mod planning;
 mod rollback;
 mod rollback_targets;
+mod stored_login;
 
 use serde::{Deserialize, Serialize};
 
@@ -71,6 +72,21 @@ pub enum CredentialOrigin {
 }
 
 impl ImageStep {
+    /// Returns what is needed to compare its tasks in a hold.
+    pub fn comparison_query(&self) -> crate::change::ComparisonQuery {
+        crate::change::ComparisonQuery {
+            service: self.service.clone(),
+            canaries: self.care.canary.map_or(0, |canary| canary.tasks),
+            has_health_check: self.care.health_check,
+            has_probe: self.care.probe.is_some(),
+        }
+    }
+
+    /// Returns whether a service still has the hold of this step, and no other client's deploy.
+    pub fn holds(&self, service: &crate::swarm::Service) -> bool {
+        service.is_held() && service.image() == self.to.image
+    }
+
     /// Creates a step without edits, of which nothing else is known.
     pub fn new(service: ServiceId, from: SpecImage, to: SpecImage, rest: UntouchedHash) -> Self {
         Self {

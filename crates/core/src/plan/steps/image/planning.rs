@@ -81,12 +81,39 @@ impl Planner<'_> {
         let target = self.keep_tasks(service, with_image(&service.places, &target_text, platforms));
         let ran = ran_here(self.world, self.group, service, &target_text);
         // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
-        let action = match (check::blocks(&image, fact, ran), ran && self.kind == PlanKind::Rollback) {
+        let is_blocked = check::blocks(&image, fact, ran) && !self.takes_as_local(service, &image);
+        let action = match (is_blocked, ran && self.kind == PlanKind::Rollback) {
             (true, _) => StepAction::Blocked,
             (false, true) => StepAction::Rollback,
             (false, false) => StepAction::Update,
         };
         self.push(service, &target, action, vec![reason]);
+    }
+
+    /// Returns whether an image that no registry confirms counts as a local one, and adds the warning about that.
+    fn takes_as_local(&mut self, service: &Service, image: &ImageRef) -> bool {
+        let (doc, world, facts) = (Self::doc(self.pins_after.as_ref()), self.world, self.facts);
+        let by = ImageCheckReason::Pin(&doc);
+        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image, by };
+        let queries = check::local_images::queries(&case, service).into_iter();
+        self.wants.extend(queries.filter(|query| !check::is_answered(query, facts)));
+        let found = case.each(|service| check::local_images::assess(&case, service));
+        let is_local = !found.is_empty();
+        // The images of edited pins are checked with their document.
+        self.findings.extend(found.into_iter().filter(|_| self.kind != PlanKind::Pin));
+        is_local
+    }
+
+    /// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.
+    pub(crate) fn mark_unverified(&mut self) {
+        let found = self.findings.iter().filter(|finding| finding.is(Code::NotVerified));
+        let names: BTreeSet<&String> = found.flat_map(|finding| &finding.services).collect();
+        for step in self.steps.iter_mut().filter(|step| step.action != StepAction::None && names.contains(&step.name)) {
+            let Some(step) = step.image_mut() else { continue };
+            let Ok(image) = ImageRef::parse(&step.to.image) else { continue };
+            let why = self.facts.image(&image.text).failed();
+            step.unchecked = why.map(|why| check::rollback_without_registry::reason(&image, why));
+        }
     }
 
     /// Returns the target with the platforms that the previous spec had, if tasks of that spec still run with the target's
@@ -374,13 +401,26 @@ impl Planner<'_> {
             None => (once_more(&service.places), "redeploys, with the same digest"),
         };
         let doc = Self::doc(self.pins_before.as_ref());
-        let same = target.image == service.image();
+        let (same, needs_registry) = (target.image == service.image(), by == RedeployImage::Tag);
         let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&doc) };
         let (world, facts) = (self.world, self.facts);
         let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image: &named, by };
-        self.findings.extend(check::about_image(&case));
         let ran = same || ran_here(self.world, self.group, service, &target.image);
-        let is_blocked = check::blocks(&named, self.facts.image(&named.text), ran);
+        let mut is_blocked = check::blocks(&named, fact, ran);
+        match fact.failed() {
+            Some(why) if is_blocked && needs_registry => {
+                self.findings.extend(case.each(|_| Some(check::failure(&named, why, ran))))
+            }
+            _ => {
+                let found = check::about_image(&case);
+                is_blocked &= !found.iter().any(|finding| finding.is(Code::NotVerified));
+                self.findings.extend(found);
+            }
+        }
+        if fact.failed().is_some() && !needs_registry {
+            // Without the registry's answer, the service's history says where the image is.
+            self.wants.extend(self.unread(service));
+        }
         let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
         self.push(service, &target, action, vec![reason.to_owned()]);
         self.pin_along(service, &target.image);

@@ -149,8 +149,9 @@ impl Planner<'_> {
         // The image has to fit the nodes that the service may use afterwards, and the data that it has now.
         let placed =
             chosen.as_ref().map(|one| Service { constraints: one.result.constraints.clone(), ..service.clone() });
-        let unchecked =
-            if keeps_image { None } else { self.check_image(placed.as_ref().unwrap_or(service), way, &image) };
+        if !keeps_image {
+            self.check_image(placed.as_ref().unwrap_or(service), way, &image);
+        }
         self.check_revision(service, way, keeps_image || !unknown);
         reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
         if way.source == CandidateSource::OldTask && way.revision.is_some() && !service.names.ports.is_empty() {
@@ -173,7 +174,6 @@ impl Planner<'_> {
         if let Some(unit) =
             self.steps.last_mut().filter(|unit| unit.action != StepAction::None).and_then(Step::image_mut)
         {
-            unit.unchecked = unchecked;
             let undoes_image = !keeps_image && undoes_rollback(self.world, self.group, service, &places.image);
             // The change that is named was a rollback if it restored a revision.
             let of_change =
@@ -184,8 +184,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Adds the findings about the image of a rollback; returns why no registry confirms it, if none does.
-    fn check_image(&mut self, service: &Service, way: &RollbackTarget, image: &ImageRef) -> Option<String> {
+    /// Adds the findings about the image of a rollback.
+    fn check_image(&mut self, service: &Service, way: &RollbackTarget, image: &ImageRef) {
         let (world, facts) = (self.world, self.facts);
         let (fact, past) = (facts.image(&image.text), evidence(world, self.group, service, &image.text));
         if !fact.answered() {
@@ -212,13 +212,13 @@ impl Planner<'_> {
             // A tag that was chosen from the registry's list is nobody's claim.
             self.check_provenance(service, image);
         }
-        let unchecked = found.iter().any(|finding| finding.is(Code::NotVerified));
+        let queries = check::local_images::queries(&case, service).into_iter();
+        self.wants.extend(queries.filter(|query| is_new && !check::is_answered(query, facts)));
         self.findings.extend(found);
         if fact.failed().is_some() {
             // Without the registry's answer, the service's history decides whether a rollback to this image is allowed.
             self.wants.extend(self.unread(service));
         }
-        fact.failed().filter(|_| unchecked).map(|why| check::rollback_without_registry::reason(image, why))
     }
 
     /// Returns whether going to the previous spec without proof risks nothing: no task runs well, and there is no data.

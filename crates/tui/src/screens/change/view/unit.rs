@@ -66,7 +66,8 @@ impl ChangeView<'_> {
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
-        let comparison = step.comparison.as_ref().filter(|_| word == "held");
+        let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.image()?.comparison_query());
+        let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == "held");
         if !step.phases.is_empty() && comparison.is_none() {
             lines.push(self.steps(planned, step));
         }

@@ -276,6 +276,7 @@ fn waits(screen: &PlanState) -> String {
         Some(FactQuery::Record(_)) => "an earlier change",
         Some(FactQuery::ImageInfo(_)) => "the versions in the images",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
+        Some(FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
         _ => "the journal",
     };
     format!("reading {word} …")

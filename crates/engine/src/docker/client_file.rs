@@ -1,0 +1,114 @@
+//! What the `config.json` of Docker's CLI says about engines: the current context, and headers for each request.
+
+use std::collections::BTreeMap;
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use pinnace_core::sanitize::clean;
+use serde::Deserialize;
+
+use super::DockerError;
+use super::endpoint::{EndpointInputs, fault};
+use crate::text_files::{FileKind, read_text};
+
+#[derive(Default, Deserialize)]
+pub(super) struct ClientFile {
+    #[serde(rename = "currentContext", default)]
+    current: Option<String>,
+    #[serde(rename = "HttpHeaders", default)]
+    headers: Option<BTreeMap<String, String>>,
+}
+
+impl ClientFile {
+    /// Reads the file; one that is missing or empty says nothing.
+    pub(super) fn read(given: &EndpointInputs) -> Result<Self, DockerError> {
+        let Some(path) = given.config_dir.as_ref().map(|folder| folder.join("config.json")) else {
+            return Ok(Self::default());
+        };
+        match read_text(&path, FileKind::Docker) {
+            Ok(text) if text.trim().is_empty() => Ok(Self::default()),
+            Ok(text) => serde_json::from_str(&text).map_err(|error| {
+                fault(format!("{} is not JSON: {error}", path.display()), "fix it, or name the engine with --host")
+            }),
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Self::default()),
+            Err(error) => Err(fault(
+                format!("{} cannot be read: {error}", path.display()),
+                "make it readable, or name the engine with --host",
+            )),
+        }
+    }
+
+    pub(super) fn current_context(&self) -> &str {
+        self.current.as_deref().filter(|name| !name.is_empty()).unwrap_or("default")
+    }
+}
+
+impl EndpointInputs {
+    /// Returns the headers for each request to an engine: those of `DOCKER_CUSTOM_HEADERS` if it is set, else `HttpHeaders` of
+    /// the file (docker/cli, `cli_options.go`).
+    ///
+    /// # Errors
+    /// If one is no header. Its value may be a secret, and is not repeated.
+    pub fn headers(&self) -> Result<HeaderMap, DockerError> {
+        let (pairs, place): (Vec<(String, Option<String>)>, _) = if let Some(list) = &self.custom_headers {
+            let pair = |field: String| match field.split_once('=') {
+                Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
+                None => (String::new(), None),
+            };
+            (fields(list).into_iter().map(pair).collect(), "DOCKER_CUSTOM_HEADERS")
+        } else {
+            // A broken file must not keep anybody from an engine that is named otherwise.
+            let headers = ClientFile::read(self).ok().and_then(|file| file.headers).unwrap_or_default();
+            (
+                headers.into_iter().map(|(name, value)| (name, Some(value))).collect(),
+                "HttpHeaders in Docker's config.json",
+            )
+        };
+        let header = |(at, (name, value)): (usize, (String, Option<String>))| {
+            let value = value.and_then(|value| HeaderValue::from_str(&value).ok());
+            let (name, mut value) = HeaderName::try_from(name.trim()).ok().zip(value).ok_or_else(|| {
+                let why = clean(&format!("entry {} of {place} is no HTTP header", at + 1));
+                fault(why, "give each a name and a value; in the variable as name=value, separated by commas")
+            })?;
+            value.set_sensitive(true);
+            Ok((name, value))
+        };
+        pairs.into_iter().enumerate().map(header).collect()
+    }
+}
+
+/// Splits a line of CSV: a field with a comma is in quotes, within which `""` is one.
+fn fields(line: &str) -> Vec<String> {
+    let (mut all, mut field, mut is_quoted) = (Vec::new(), String::new(), false);
+    let mut chars = line.chars().peekable();
+    while let Some(next) = chars.next() {
+        match next {
+            '"' if is_quoted && chars.next_if_eq(&'"').is_some() => field.push('"'),
+            '"' if is_quoted || field.is_empty() => is_quoted = !is_quoted,
+            ',' if !is_quoted => all.push(std::mem::take(&mut field)),
+            other => field.push(other),
+        }
+    }
+    all.push(field);
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_variable_replaces_the_headers_of_the_file() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("config.json"), "\u{feff}{\"HttpHeaders\": {\"X-Team\": \"ops\"}}").unwrap();
+        let headers = |variable: Option<&str>| {
+            let custom_headers = variable.map(str::to_owned);
+            EndpointInputs { config_dir: Some(folder.path().into()), custom_headers, ..EndpointInputs::default() }
+                .headers()
+        };
+        assert_eq!(headers(None).unwrap()["x-team"], "ops");
+        let both = headers(Some("a=1=2,\"b=x,\"\"y\"\"\"")).unwrap();
+        assert_eq!((both.len(), both["a"].as_bytes(), both["b"].as_bytes()), (2, &b"1=2"[..], &b"x,\"y\""[..]));
+        let refused = headers(Some("a=1,secret")).unwrap_err().to_string();
+        assert!(refused.contains("entry 2 of DOCKER_CUSTOM_HEADERS") && !refused.contains("secret"), "{refused}");
+    }
+}

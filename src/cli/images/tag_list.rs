@@ -1,0 +1,91 @@
+//! `pinnace inspect --tags`: the tags of a repository, in the order in which the console lists them to pick from.
+
+use std::collections::BTreeSet;
+
+use pinnace_core::image::ImageRef;
+use pinnace_core::registry::tags::{CandidateInput, TagCandidate, candidates};
+use pinnace_core::registry::{FEW_PULLS, Fact, FactQuery, Facts};
+use pinnace_core::time::age;
+use serde_json::json;
+
+use crate::cli::args::InspectArgs;
+use crate::cli::connect::session::Session;
+use crate::cli::{Exit, Failure};
+
+/// The number of tags whose digests and ages are looked up; the others are only named.
+const LOOKED_UP: usize = 30;
+
+/// Prints the tags of an image's repository, with their ages and digests.
+pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs) -> Result<Exit, Failure> {
+    let (cluster, mut facts) = (&session.cluster, Facts::default());
+    let list = FactQuery::Tags(image.repository().to_owned());
+    cluster
+        .learn_all(&mut facts, |facts| {
+            [list.clone()].into_iter().filter(|_| !facts.tags(image.repository()).answered()).collect()
+        })
+        .await;
+    if let Fact::Failed { why, .. } = facts.tags(image.repository()) {
+        let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
+        return Err(Failure { message, hint: why.hint(&image.host), exit: Exit::Trouble });
+    }
+    // The answer about the first tags says whether the registry counts pulls.
+    let first: Vec<String> = tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|one| one.tag).collect();
+    cluster
+        .learn_all(&mut facts, |facts| {
+            queries(tags_of(image, facts).into_iter().filter(|one| first.contains(&one.tag)), facts)
+        })
+        .await;
+    let is_spared = facts.counts_pulls(&image.text) && !asked.details;
+    if !is_spared {
+        cluster.learn_all(&mut facts, |facts| queries(tags_of(image, facts).into_iter().take(LOOKED_UP), facts)).await;
+    }
+    let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
+    let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
+    if asked.json {
+        let tag = |one: &TagCandidate| json!({ "tag": one.tag, "created": one.created, "digest": one.digest, "also": one.also });
+        let tags: Vec<_> = all.iter().map(tag).collect();
+        session.out.json(&json!({ "repository": image.repository(), "tags": tags, "is_complete": !is_cut }));
+    } else {
+        let mut rows = vec![["TAG", "AGE", "DIGEST", "ALSO"].map(str::to_owned).to_vec()];
+        rows.extend(all.iter().map(|one| {
+            let created = one.created.map(|at| age(now.since(at))).unwrap_or_default();
+            let digest = one.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();
+            vec![one.tag.clone(), created, digest, one.also.join(", ")]
+        }));
+        session.out.table(&rows);
+    }
+    if is_cut {
+        session.out.note("the registry has more tags than these");
+    }
+    if is_spared && all.len() > FEW_PULLS {
+        session.out.note(&format!(
+            "{} counts pulls, so {FEW_PULLS} tags were looked up; `--details` takes {LOOKED_UP}",
+            image.host
+        ));
+    }
+    Ok(Exit::Done)
+}
+
+fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
+    let known = facts.tags(image.repository()).known();
+    candidates(&CandidateInput {
+        repository: image.repository(),
+        names: known.map(|tags| tags.names.as_slice()),
+        is_cut: known.is_some_and(|tags| tags.cut),
+        // The tags of its family come first.
+        runs: std::slice::from_ref(image),
+        ran: &[],
+        failed: &[],
+        proposals: &[],
+        facts,
+    })
+}
+
+/// Returns the queries about tags whose answers are missing.
+fn queries(tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
+    let want = |one: TagCandidate| match one.by_digest() {
+        None => Some(FactQuery::Image(one.text.clone())).filter(|_| !facts.image(&one.text).answered()),
+        Some(text) => Some(FactQuery::ImageInfo(text.clone())).filter(|_| !facts.image_info(&text).answered()),
+    };
+    tags.filter_map(want).collect()
+}

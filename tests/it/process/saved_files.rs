@@ -1,0 +1,137 @@
+//! Each kind of file as people save it, in the place of another kind, and beyond its limit.
+
+use pinnace_core::saved_text::FileKind;
+use pinnace_core::size::size;
+
+use super::machine::Machine;
+
+/// Returns the text as Windows, PowerShell and old Macs save it.
+fn saved_forms(text: &str) -> Vec<Vec<u8>> {
+    let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let wide = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect();
+    vec![
+        marked.clone().into_bytes(),
+        wide(u16::to_le_bytes),
+        wide(u16::to_be_bytes),
+        text.replace('\n', "\r").into_bytes(),
+    ]
+}
+
+#[test]
+fn each_kind_gives_the_same_result_however_it_was_saved() {
+    let machine = Machine::start();
+    let app = &machine.app;
+    let plan = machine.says("pinnace plan shop_a --pin $A:2 --out -", 0, "shop_a").out;
+    let context = format!(
+        r#"{{"Name": "near", "Endpoints": {{"docker": {{"Host": "unix://{}/engine"}}}}}}"#,
+        machine.home.path().display()
+    );
+    let meta = format!(
+        ".docker/contexts/meta/{}/meta.json",
+        pinnace_core::swarm::hex(&<sha2::Sha256 as sha2::Digest>::digest("near"))
+    );
+    machine.write("manifest.toml", "[manifest]\nfile = \"versions.json\"\n");
+    let cases = [
+        ("p.toml", format!("# für\n[service.a]\nimage = \"{app}:2\"\n"), "plan shop --pins p.toml", "shop_a"),
+        (
+            "s.json",
+            format!("{{\n\"orchestrator_opts\": {{\"swarm\": {{\"image\": \"{app}:2\"}}}}}}\n"),
+            "plan db --pins s.json",
+            "→",
+        ),
+        ("a.plan", plan, "apply a.plan --dry-run", "shop_a"),
+        (
+            "c.toml",
+            "# für\nsettle_seconds = 3\nnosuch = 1\n".to_owned(),
+            "--config c.toml config check",
+            "c.toml:3:1: unknown key",
+        ),
+        (".config/pinnace/keymaps/mine.toml", "inherits = \"vim\"\n".to_owned(), "keys --keymap mine", "ACTION"),
+        (".config/pinnace/themes/mine.toml", "inherits = \"day\"\n".to_owned(), "config check", "no mistakes"),
+        ("k.toml", "platforms = [\"linux/amd64\"]\n".to_owned(), "inspect $A:1 --contract k.toml", "CONTRACT"),
+        (
+            "versions.json",
+            include_str!("../../compatibility/config/versions.json").to_owned(),
+            "--config manifest.toml config check",
+            "no mistakes",
+        ),
+        (&meta, context, "-c near status shop_a", "shop_a"),
+        (
+            ".docker/config.json",
+            "{\n\"currentContext\": \"near\"\n}\n".to_owned(),
+            "status --json shop_a",
+            "\"cluster\": \"near\"",
+        ),
+        (
+            "w.toml",
+            "[[node]]\nname = \"m1\"\nnosuch = 1\n".to_owned(),
+            "sim --socket w.sock --scenario w.toml",
+            "nosuch",
+        ),
+        ("r.cast", "{\"version\": 2, \"width\": 80, \"height\": 24}\n".to_owned(), "replay r.cast", "it has no frames"),
+    ];
+    for (file, text, command, expected) in cases {
+        let line =
+            format!("{}; pinnace {command}", if file.starts_with(".docker") { "unset DOCKER_HOST" } else { ":" });
+        machine.write(file, &text);
+        let clean = machine.shell(&line);
+        assert!(format!("{}{}", clean.out, clean.err).contains(expected), "{command}: {clean:#?}");
+        for (nth, form) in saved_forms(&text).into_iter().enumerate() {
+            machine.write(file, form);
+            assert_eq!(machine.shell(&line), clean, "{file}, form {nth}");
+        }
+    }
+}
+
+#[test]
+fn another_kind_of_file_given_as_pins_is_named() {
+    let machine = Machine::start();
+    for (bytes, code, expected) in [
+        (&b"version: '3.8'\nservices:  # all\n  a:\n    image: app:2\n"[..], 1, "this is a stack file"),
+        (b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n\r\n{}", 1, "this is an HTTP answer"),
+        (b"<!DOCTYPE html>\n<html></html>", 1, "this is a web page"),
+        (b"{\"name\": \"not_found\", \"message\": \"no such database\"}", 2, "HTTP answer, not pins: no such database"),
+        (b"\n# gr\xfcn\n", 2, "not UTF-8 text in line 2"),
+        (b"[service.a]\nimage = \"app:1\"\nfloating", 1, "line 3"),
+    ] {
+        machine.write("p", bytes);
+        machine.says("pinnace apply shop --pins p --ack", code, expected);
+    }
+    assert!(machine.image_of("shop_a").contains("app:1@"));
+}
+
+#[test]
+fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
+    let machine = Machine::start();
+    machine.write("manifest.toml", "[manifest]\nfile = \"/dev/zero\"\n");
+    for (kind, code, command) in [
+        (FileKind::Pins, 2, "pinnace plan shop --pins - </dev/zero"),
+        (FileKind::Plan, 2, "pinnace apply /dev/zero"),
+        (FileKind::Configuration, 1, "pinnace --config /dev/zero config check"),
+        (FileKind::Configuration, 2, "pinnace inspect $A:1 --contract /dev/zero"),
+        (FileKind::VersionManifest, 1, "pinnace --config manifest.toml config check"),
+        (FileKind::Recording, 2, "truncate -s 3G big; pinnace replay big"),
+        (FileKind::Scenario, 2, "pinnace sim --socket w.sock --scenario /dev/zero"),
+        (
+            FileKind::Certificates,
+            4,
+            "truncate -s 3G ca.pem; DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=. pinnace -H :1 status",
+        ),
+        (FileKind::Docker, 2, "truncate -s 3G config.json; unset DOCKER_HOST; DOCKER_CONFIG=. pinnace status"),
+    ] {
+        machine.says(&format!("ulimit -v 2000000; {command}"), code, &kind.too_large());
+    }
+    // The form that takes most memory for its size.
+    let objects = usize::try_from(FileKind::Plan.limit()).unwrap() / 7 - 1;
+    machine.write("full.plan", format!("[{}0]", "{\"\":0},".repeat(objects)));
+    machine.says("ulimit -v 2000000; pinnace apply full.plan", 2, "it is not a saved plan");
+}
+
+#[test]
+fn the_manual_has_each_limit() {
+    let manual = include_str!("../../../docs/configuration.md");
+    for (kind, name) in FileKind::ALL {
+        let row = format!("| {name} | {} |", size(kind.limit()));
+        assert!(manual.contains(&row), "{row}");
+    }
+}
