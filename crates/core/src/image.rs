@@ -125,13 +125,19 @@ pub struct ImageRef {
 impl ImageRef {
     /// Parses a reference. The error holds the byte offset of the mistake.
     pub fn parse(text: &str) -> Result<Self, RefError> {
+        Self::read(text).map_err(|error| match check_pasted(text.trim()) {
+            Err((at, message)) => RefError { at: text.len() - text.trim_start().len() + at, message },
+            Ok(()) => error,
+        })
+    }
+
+    fn read(text: &str) -> Result<Self, RefError> {
         let lead = text.len() - text.trim_start().len();
         let text = text.trim();
         let fail = |at: usize, message: &str| RefError { at: lead + at, message: message.to_owned() };
         if text.is_empty() {
             return Err(fail(0, "the image reference is empty"));
         }
-        check_pasted(text).map_err(|(at, message)| fail(at, &message))?;
         let (name_and_tag, digest) = match text.split_once('@') {
             Some((left, right)) => {
                 let at = left.len() + 1;

@@ -25,7 +25,44 @@ pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image
 pub(crate) fn nodes_by_text(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);
-    let mut had = ran_on(world, group, end, |task, service, now| task.had_its_image() || did_run(task, service, now));
+    candidate_nodes(world, service, end, ran_on(world, group, end, had_image))
+}
+
+/// The names of nodes, each with the time until which it had an image; `None` if it runs there now or the time is not known.
+type Stays = BTreeMap<String, Option<Time>>;
+
+/// Where each image was, by its digest: a plan of many services reads the swarm's tasks once.
+pub(crate) struct ImagePlaces(BTreeMap<String, Stays>);
+
+impl ImagePlaces {
+    pub(crate) fn of(world: &World, group: &GroupKey) -> Self {
+        let mut all: BTreeMap<String, Stays> = BTreeMap::new();
+        each_stay(world, group, (|image: &str| image.contains('@'), had_image), |image, host, until| {
+            note(all.entry(image.rsplit('@').next().unwrap_or_default().to_owned()).or_default(), host, until);
+        });
+        Self(all)
+    }
+
+    /// Returns what [`landings`] does.
+    pub(crate) fn landings(&self, world: &World, service: &Service, image: &str) -> Vec<CandidateNode> {
+        let Some(digest) = digest_of(image) else { return Vec::new() };
+        candidate_nodes(world, service, digest.as_str(), self.0.get(digest.as_str()).cloned().unwrap_or_default())
+    }
+}
+
+fn had_image(task: &Task, service: &Service, now: Time) -> bool {
+    task.had_its_image() || did_run(task, service, now)
+}
+
+fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
+    if !host.is_empty() {
+        let known = stays.entry(host.to_owned()).or_insert(until);
+        // An image that runs now has no end time.
+        *known = known.zip(until).map(|(one, other)| one.max(other));
+    }
+}
+
+fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
     let names = NodeNames::new(world.nodes.values());
     // A console remembers the tasks that the engine forgot.
     for (node, seen) in world.nodes_with_image(end) {
@@ -61,22 +98,28 @@ pub(crate) fn ran_on(
     group: &GroupKey,
     digest: &str,
     counts: impl Fn(&Task, &Service, Time) -> bool,
-) -> BTreeMap<String, Option<Time>> {
+) -> Stays {
     // Called for many tasks: comparing the end of the text is cheaper than parsing it.
     let is = |image: &str| image.strip_suffix(digest).is_some_and(|name| name.is_empty() || name.ends_with('@'));
-    let mut found: BTreeMap<String, Option<Time>> = BTreeMap::new();
-    let mut note = |host: &str, until: Option<Time>| {
-        let known = found.entry(host.to_owned()).or_insert(until);
-        // An image that runs now has no end time.
-        *known = known.zip(until).map(|(one, other)| one.max(other));
-    };
+    let mut found = Stays::new();
+    each_stay(world, group, (is, counts), |_, host, until| note(&mut found, host, until));
+    found
+}
+
+/// Calls `note` with image, node and end of each stay of the images that pass `is`.
+fn each_stay(
+    world: &World,
+    group: &GroupKey,
+    (is, counts): (impl Fn(&str) -> bool, impl Fn(&Task, &Service, Time) -> bool),
+    mut note: impl FnMut(&str, &str, Option<Time>),
+) {
     let now = world.heard.unwrap_or_default();
     let names = NodeNames::new(world.nodes.values());
     for service in world.services.values() {
         let had = |task: &&Task| is(&task.image) && counts(task, service, now);
         for task in world.tasks(&service.id).iter().filter(had) {
             let Some(node) = task.node.as_ref().and_then(|id| world.nodes.get(id)) else { continue };
-            note(&names.of(node), if task.state == TaskState::Running { None } else { task.since });
+            note(&task.image, &names.of(node), if task.state == TaskState::Running { None } else { task.since });
         }
     }
     for entry in world.history(group).newest_first() {
@@ -88,17 +131,15 @@ pub(crate) fn ran_on(
                 && entry.step_state(at) == StepState::Done
                 && is_bound(world, &image.service, &step.hosts)
             {
-                note(&step.hosts, entry.slot.labels.at.or(entry.slot.created));
+                note(&image.to.image, &step.hosts, entry.slot.labels.at.or(entry.slot.created));
             }
         }
     }
     for seen in world.history(group).sightings().filter(|seen| is(&seen.places.image)) {
         for host in seen.node.split(',') {
-            note(host, seen.at);
+            note(&seen.places.image, host, seen.at);
         }
     }
-    found.remove("");
-    found
 }
 
 /// Returns whether this host is the only candidate node of a service.

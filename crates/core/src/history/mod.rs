@@ -36,7 +36,7 @@ pub use external_event_detection::external_events;
 pub(crate) use external_event_detection::{EventSearch, search_events};
 pub use health_watch::HealthWatch;
 pub use image_cache::describe;
-pub(crate) use image_cache::{landings, nodes_by_text, ran_on};
+pub(crate) use image_cache::{ImagePlaces, landings, nodes_by_text, ran_on};
 pub use node_condition::{ConditionOrigin, NodeCondition, condition_queries, node_conditions};
 pub use pins_in_force::in_force;
 pub use revision_list::{offers_parts, revision_list};

@@ -93,6 +93,7 @@ pub(super) struct Planner<'a> {
     /// What the control plane says of the group.
     pub(super) managed: Option<&'a ManagedDatabase>,
     pub(super) ends_hold: Option<super::EndedHold>,
+    pub(super) image_places: std::cell::OnceCell<crate::history::ImagePlaces>,
 }
 
 impl<'a> Planner<'a> {
@@ -125,6 +126,7 @@ impl<'a> Planner<'a> {
             used_choices: BTreeSet::new(),
             managed: None,
             ends_hold: None,
+            image_places: std::cell::OnceCell::new(),
         };
         match world.journal_fault() {
             Some(fault) => {

@@ -1,13 +1,13 @@
 //! What the `config.json` of Docker's CLI says about engines: the current context, and headers for each request.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use pinnace_core::sanitize::clean;
 use serde::Deserialize;
 
 use super::DockerError;
-use super::endpoint::{EndpointInputs, fault};
 use crate::text_files::{FileKind, read_text};
 
 #[derive(Default, Deserialize)]
@@ -20,17 +20,20 @@ pub(super) struct ClientFile {
 
 impl ClientFile {
     /// Reads the file; one that is missing or empty says nothing.
-    pub(super) fn read(given: &EndpointInputs) -> Result<Self, DockerError> {
-        let Some(path) = given.config_dir.as_ref().map(|folder| folder.join("config.json")) else {
+    pub(super) fn read(folder: Option<&Path>) -> Result<Self, DockerError> {
+        let Some(path) = folder.map(|folder| folder.join("config.json")) else {
             return Ok(Self::default());
         };
         match read_text(&path, FileKind::Docker) {
             Ok(text) if text.trim().is_empty() => Ok(Self::default()),
             Ok(text) => serde_json::from_str(&text).map_err(|error| {
-                fault(format!("{} is not JSON: {error}", path.display()), "fix it, or name the engine with --host")
+                DockerError::endpoint(
+                    format!("{} is not JSON: {error}", path.display()),
+                    "fix it, or name the engine with --host",
+                )
             }),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Self::default()),
-            Err(error) => Err(fault(
+            Err(error) => Err(DockerError::endpoint(
                 format!("{} cannot be read: {error}", path.display()),
                 "make it readable, or name the engine with --host",
             )),
@@ -42,38 +45,36 @@ impl ClientFile {
     }
 }
 
-impl EndpointInputs {
-    /// Returns the headers for each request to an engine: those of `DOCKER_CUSTOM_HEADERS` if it is set, else `HttpHeaders` of
-    /// the file (docker/cli, `cli_options.go`).
-    ///
-    /// # Errors
-    /// If one is no header. Its value may be a secret, and is not repeated.
-    pub fn headers(&self) -> Result<HeaderMap, DockerError> {
-        let (pairs, place): (Vec<(String, Option<String>)>, _) = if let Some(list) = &self.custom_headers {
-            let pair = |field: String| match field.split_once('=') {
-                Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
-                None => (String::new(), None),
-            };
-            (fields(list).into_iter().map(pair).collect(), "DOCKER_CUSTOM_HEADERS")
-        } else {
-            // A broken file must not keep anybody from an engine that is named otherwise.
-            let headers = ClientFile::read(self).ok().and_then(|file| file.headers).unwrap_or_default();
-            (
-                headers.into_iter().map(|(name, value)| (name, Some(value))).collect(),
-                "HttpHeaders in Docker's config.json",
+/// Returns the headers for each request to an engine: those of `DOCKER_CUSTOM_HEADERS` if it is set, else `HttpHeaders` of
+/// the file (docker/cli, `cli_options.go`).
+///
+/// # Errors
+/// If one is no header. Its value may be a secret, and is not repeated.
+pub(super) fn headers(folder: Option<&Path>, variable: Option<&str>) -> Result<HeaderMap, DockerError> {
+    let (pairs, place): (Vec<(String, Option<String>)>, _) = if let Some(list) = variable {
+        let pair = |field: String| match field.split_once('=') {
+            Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
+            None => (String::new(), None),
+        };
+        (fields(list).into_iter().map(pair).collect(), "DOCKER_CUSTOM_HEADERS")
+    } else {
+        // A broken file must not keep anybody from an engine that is named otherwise.
+        let headers = ClientFile::read(folder).ok().and_then(|file| file.headers).unwrap_or_default();
+        (headers.into_iter().map(|(name, value)| (name, Some(value))).collect(), "HttpHeaders in Docker's config.json")
+    };
+    let header = |(at, (name, value)): (usize, (String, Option<String>))| {
+        let value = value.and_then(|value| HeaderValue::from_str(&value).ok());
+        let (name, mut value) = HeaderName::try_from(name.trim()).ok().zip(value).ok_or_else(|| {
+            let why = clean(&format!("entry {} of {place} is no HTTP header", at + 1));
+            DockerError::endpoint(
+                why,
+                "give each a name and a value; in the variable as name=value, separated by commas",
             )
-        };
-        let header = |(at, (name, value)): (usize, (String, Option<String>))| {
-            let value = value.and_then(|value| HeaderValue::from_str(&value).ok());
-            let (name, mut value) = HeaderName::try_from(name.trim()).ok().zip(value).ok_or_else(|| {
-                let why = clean(&format!("entry {} of {place} is no HTTP header", at + 1));
-                fault(why, "give each a name and a value; in the variable as name=value, separated by commas")
-            })?;
-            value.set_sensitive(true);
-            Ok((name, value))
-        };
-        pairs.into_iter().enumerate().map(header).collect()
-    }
+        })?;
+        value.set_sensitive(true);
+        Ok((name, value))
+    };
+    pairs.into_iter().enumerate().map(header).collect()
 }
 
 /// Splits a line of CSV: a field with a comma is in quotes, within which `""` is one.
@@ -100,11 +101,7 @@ mod tests {
     fn the_variable_replaces_the_headers_of_the_file() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("config.json"), "\u{feff}{\"HttpHeaders\": {\"X-Team\": \"ops\"}}").unwrap();
-        let headers = |variable: Option<&str>| {
-            let custom_headers = variable.map(str::to_owned);
-            EndpointInputs { config_dir: Some(folder.path().into()), custom_headers, ..EndpointInputs::default() }
-                .headers()
-        };
+        let headers = |variable| headers(Some(folder.path()), variable);
         assert_eq!(headers(None).unwrap()["x-team"], "ops");
         let both = headers(Some("a=1=2,\"b=x,\"\"y\"\"\"")).unwrap();
         assert_eq!((both.len(), both["a"].as_bytes(), both["b"].as_bytes()), (2, &b"1=2"[..], &b"x,\"y\""[..]));

@@ -12,7 +12,6 @@ use serde_json::{Value, json};
 
 use super::client::{encoded, filters};
 use super::http_client::EngineCallLimits;
-use super::read::strs;
 use super::{Docker, DockerError, LogRange, LogTarget};
 
 /// The label of a job; its value is the id of its change, and empty for a single question.
@@ -138,7 +137,10 @@ impl Docker {
     /// Lists the containers of these services that start or run.
     pub(crate) async fn containers(&self, services: &[ServiceId]) -> Result<Vec<Container>, DockerError> {
         let read = |ids: Vec<ServiceId>| async move {
-            let query = filters(&[("desired-state", &["running"]), ("service", &strs(&ids))]);
+            let query = filters(&[
+                ("desired-state", &["running"]),
+                ("service", &ids.iter().map(ServiceId::as_str).collect::<Vec<_>>()),
+            ]);
             let tasks: Value = self.get("reading the tasks", &format!("/tasks?{query}")).await?;
             Ok::<Vec<_>, DockerError>(entries(&tasks).iter().filter_map(Container::read).collect())
         };

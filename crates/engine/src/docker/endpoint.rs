@@ -72,15 +72,22 @@ impl EndpointInputs {
     /// [`DockerError::Endpoint`] if flags contradict each other, a context does not exist, or an address cannot be used.
     pub fn endpoint(&self) -> Result<Endpoint, DockerError> {
         match (&self.host_flag, &self.context_flag) {
-            (Some(_), Some(_)) => Err(fault("--host and --context exclude each other", "use one of them")),
+            (Some(_), Some(_)) => {
+                Err(DockerError::endpoint("--host and --context exclude each other", "use one of them"))
+            }
             (Some(host), None) => by_address(host, self),
             (None, Some(context)) => by_context(context, self),
             (None, None) => match (&self.docker_host, &self.docker_context) {
                 (Some(host), _) => by_address(host, self),
                 (None, Some(context)) => by_context(context, self),
-                (None, None) => by_context(ClientFile::read(self)?.current_context(), self),
+                (None, None) => by_context(ClientFile::read(self.config_dir.as_deref())?.current_context(), self),
             },
         }
+    }
+
+    /// Returns the headers for each request to an engine.
+    pub fn headers(&self) -> Result<http::HeaderMap, DockerError> {
+        super::client_file::headers(self.config_dir.as_deref(), self.custom_headers.as_deref())
     }
 
     /// Lists the contexts that `docker context create` made. The context `default` is none of them.
@@ -194,7 +201,7 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
         return Ok(Endpoint { name: "default".to_owned(), ..by_address(address, given)? });
     }
     let missing = |why: String| {
-        fault(
+        DockerError::endpoint(
             format!("context `{}`: {why}", clean(name)),
             "run docker context ls to list the contexts, or name an address with --host",
         )
@@ -238,7 +245,7 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
     let address = address.trim();
     let bare = Some(("tcp", address)).filter(|_| !address.is_empty() && !address.contains(['/', ' ']));
     let Some((scheme, rest)) = address.split_once("://").or(bare) else {
-        return Err(fault(
+        return Err(DockerError::endpoint(
             format!("`{shown}` is not the address of an engine"),
             "write unix:///path, tcp://host:2375 or ssh://user@host",
         ));
@@ -252,7 +259,10 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
             let rest = &if rest.starts_with(':') { format!("localhost{rest}") } else { rest.to_owned() };
             let authority: http::uri::Authority =
                 rest.parse().ok().filter(|_| !rest.is_empty() && !rest.contains('@')).ok_or_else(|| {
-                    fault(format!("`{shown}` names no host and port"), "write tcp://host:2375, or :2376 with TLS")
+                    DockerError::endpoint(
+                        format!("`{shown}` names no host and port"),
+                        "write tcp://host:2375, or :2376 with TLS",
+                    )
                 })?;
             let port = if tls.is_some() { 2376 } else { 2375 };
             let authority = match authority.port() {
@@ -266,16 +276,18 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
         }
         "ssh" => {
             let target = SshTarget::parse(rest).ok_or_else(|| {
-                fault(format!("`{shown}` names no host for ssh"), "write ssh://user@host, or ssh://user@host:2222")
+                DockerError::endpoint(
+                    format!("`{shown}` names no host for ssh"),
+                    "write ssh://user@host, or ssh://user@host:2222",
+                )
             })?;
             Ok(EngineAddress::Ssh(SshEngine(Arc::new(SshHost::new(target)))))
         }
-        other => Err(fault(format!("pinnace does not support {other}:// endpoints"), "use unix://, tcp:// or ssh://")),
+        other => Err(DockerError::endpoint(
+            format!("pinnace does not support {other}:// endpoints"),
+            "use unix://, tcp:// or ssh://",
+        )),
     }
-}
-
-pub(super) fn fault(why: impl Into<String>, hint: &str) -> DockerError {
-    DockerError::Endpoint { why: why.into(), hint: hint.to_owned() }
 }
 
 /// Docker's contexts, as far as they can be read.

@@ -101,6 +101,10 @@ pub enum DockerError {
 }
 
 impl DockerError {
+    pub(super) fn endpoint(why: impl Into<String>, hint: &str) -> Self {
+        Self::Endpoint { why: why.into(), hint: hint.to_owned() }
+    }
+
     /// Builds the fault of an error status: the engine's JSON `message`, else the body as plain text.
     pub fn http(what: &str, status: u16, body: &[u8]) -> Self {
         #[derive(serde::Deserialize)]

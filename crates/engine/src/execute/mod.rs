@@ -199,6 +199,7 @@ pub async fn execute(
         let begun = run.resume_with(order, held).await;
         (run, begun)
     } else {
+        resume::make_way(&cluster, admitted.plan(), &options, &control).await?;
         let mut run = start::begin(cluster, &admitted, change, options, control).await?;
         let begun = run.record_is_there().await;
         (run, begun)

@@ -4,7 +4,7 @@ use super::RunOutcome;
 use super::concurrent_checks::absent_nodes;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::{self, ChangeRun};
-use super::start::{may_update, reached_nodes};
+use super::start::{may_update, reached_nodes, still_holds};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
@@ -16,7 +16,7 @@ use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::journal::Direction;
 use pinnace_core::journal::{ChangeSlot, ChangeState, OperatorCommandEntry, TAKEOVER, VERSION};
 use pinnace_core::plan::ChangeRecord;
-use pinnace_core::plan::EndedHold;
+use pinnace_core::plan::{EndedHold, Plan};
 use pinnace_core::sanitize::clean;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -139,12 +139,28 @@ pub(super) async fn begin(
     Ok(run)
 }
 
-/// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
-pub(super) async fn end_hold(
+/// Ends the hold that stands in a plan's way, if there is one and the plan is still up to date.
+pub(super) async fn make_way(
     cluster: &Cluster,
-    hold: &EndedHold,
+    plan: &Plan,
     options: &ExecuteOptions,
+    control: &ChangeChannels,
 ) -> Result<(), StartRefusal> {
+    let Some(hold) = &plan.ends_hold else { return Ok(()) };
+    reached_nodes(cluster).await?;
+    still_holds(cluster, plan).await?;
+    let tell = |text| {
+        let (at, kind) = (cluster.docker.clock().now(), ChangeEventKind::Trouble { text });
+        drop(control.events.send(pinnace_core::change::ChangeEvent { index: 0, at, kind }));
+    };
+    tell(format!("it has to {} first", hold.describe()));
+    Box::pin(end_hold(cluster, hold, options)).await?;
+    tell(String::new());
+    Ok(())
+}
+
+/// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
+async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions) -> Result<(), StartRefusal> {
     let stale = |what: &str| StartRefusal::Stale { moved: format!("the held change {} {what}", hold.change) };
     let slots = cluster.journal.slots().await.map_err(StartRefusal::Fault)?;
     let Some(slot) = slots.into_iter().find(|slot| slot.change == hold.change && !slot.labels.state.is_terminal())

@@ -39,16 +39,6 @@ pub(super) async fn begin(
     let plan = admitted.plan().clone();
     // Without a majority of managers this fails, before anything is written anywhere.
     let nodes = reached_nodes(&cluster).await?;
-    if let Some(hold) = &plan.ends_hold {
-        still_holds(&cluster, &plan).await?;
-        let tell = |text| {
-            let (at, kind) = (cluster.docker.clock().now(), ChangeEventKind::Trouble { text });
-            drop(control.events.send(pinnace_core::change::ChangeEvent { index: 0, at, kind }));
-        };
-        tell(format!("it has to {} first", hold.describe()));
-        Box::pin(super::resume::end_hold(&cluster, hold, &options)).await?;
-        tell(String::new());
-    }
     // In this order: a change that ends after its slot was read has taken the number that the claim needs.
     newest_is_parent(&cluster, &plan).await?;
     still_holds(&cluster, &plan).await?;
@@ -103,7 +93,7 @@ pub(super) async fn reached_nodes(cluster: &Cluster) -> Result<Vec<Node>, StartR
 }
 
 /// Refuses a plan if one of its services or nodes has changed since it was made.
-async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
+pub(super) async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let mut seen = BTreeSet::new();
     // Of several steps with one target, only the first starts from its present state.
     for step in plan.active().map(|(_, step)| step).filter(|step| seen.insert(step.target())).collect::<Vec<_>>() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use http::{HeaderMap, StatusCode, header};
 use serde_json::Value;
 
+use super::tls::DOCKER_CERTS;
 use crate::http::{ConnectError, deepest};
 use pinnace_core::registry::LookupError;
 use pinnace_core::sanitize::clean;
@@ -77,18 +78,22 @@ fn handshake_error(address: String, error: &io::Error) -> RegistryConnectError {
 }
 
 /// Says which file is missing, if a certificate is why TLS failed.
-pub(super) fn about_certificates(host: &str, error: &rustls::Error) -> Option<String> {
+fn about_certificates(host: &str, error: &rustls::Error) -> Option<String> {
     use rustls::AlertDescription::{BadCertificate, CertificateRequired, UnknownCA};
-    let folder = format!("{}/{host}", super::tls::DOCKER_CERTS);
+    let folder = format!("{DOCKER_CERTS}/{host}");
     match error {
         rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer) => {
             Some(format!("its certificate is not signed by a known CA: put the CA into {folder}/ca.crt"))
         }
-        rustls::Error::AlertReceived(BadCertificate | CertificateRequired | UnknownCA) => Some(format!(
-            "it wants a client certificate that it knows: put client.cert and client.key, readable for this user, into {folder}"
-        )),
+        rustls::Error::AlertReceived(BadCertificate | CertificateRequired | UnknownCA) => Some(wants_certificate(host)),
         _ => None,
     }
+}
+
+pub(super) fn wants_certificate(host: &str) -> String {
+    format!(
+        "it wants a client certificate that it knows: put client.cert and client.key, readable for this user, into {DOCKER_CERTS}/{host}"
+    )
 }
 
 /// An HTTP call without a complete answer.

@@ -146,7 +146,17 @@ impl RegistryHttpClient {
             let login = trust.policy.proxies.to(request.uri()).ok().flatten().and_then(|proxy| proxy.login);
             request.headers_mut().extend(login.map(|login| (http::header::PROXY_AUTHORIZATION, login)));
         }
-        let response = send(&self.client, None, request).await.map_err(|error| broken(&host, &error))?;
+        let response = send(&self.client, None, request).await.map_err(|error| {
+            let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
+            match broken(&host, &error) {
+                (RegistryHttpError::Broken(..), again)
+                    if has_asked && !super::lock(&self.versions).contains_key(&host) =>
+                {
+                    (RegistryConnectError::Tls(host.clone(), super::error::wants_certificate(&host)).into(), again)
+                }
+                other => other,
+            }
+        })?;
         let (head, body) = response.into_parts();
         super::lock(&self.versions).insert(host.clone(), head.version);
         Ok(StreamedResponse { status: head.status, headers: head.headers, body, host })
@@ -187,11 +197,6 @@ impl StreamedResponse {
 fn broken(host: &str, error: &ClientError) -> (RegistryHttpError, bool) {
     if let Some(dial) = find::<RegistryConnectError>(error) {
         return (RegistryHttpError::Dial(dial.clone()), false);
-    }
-    // With TLS 1.3, a client's certificate is refused only after the handshake.
-    let alert = find::<std::io::Error>(error).and_then(|error| error.get_ref()?.downcast_ref());
-    if let Some(why) = alert.and_then(|alert| super::error::about_certificates(host, alert)) {
-        return (RegistryHttpError::Dial(RegistryConnectError::Tls(host.to_owned(), why)), false);
     }
     // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
     let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);

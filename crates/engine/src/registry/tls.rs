@@ -1,11 +1,13 @@
 //! The TLS settings for registries: the system's authorities, and Docker's own with client certificates for each registry.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use futures_util::future::BoxFuture;
-use rustls::ClientConfig;
+use rustls::client::ResolvesClientCert;
+use rustls::sign::CertifiedKey;
+use rustls::{ClientConfig, SignatureScheme};
 use tokio::task::spawn_blocking;
 
 use super::{ConnectionPolicy, lock};
@@ -25,6 +27,28 @@ pub struct RegistryTls {
     pub(super) policy: ConnectionPolicy,
     system: Arc<OnceLock<Trust>>,
     hosts: Arc<Mutex<HashMap<String, (Files, TlsConfigResult)>>>,
+    /// The registries that asked for a client certificate.
+    asking: Arc<Mutex<HashSet<String>>>,
+}
+
+/// The client's certificate or none, which notes that it was asked for. With TLS 1.3 a refusal comes only after the handshake, and
+/// may be lost when the connection is reset.
+#[derive(Debug)]
+struct NotedIdentity {
+    own: Arc<dyn ResolvesClientCert>,
+    host: String,
+    asking: Arc<Mutex<HashSet<String>>>,
+}
+
+impl ResolvesClientCert for NotedIdentity {
+    fn resolve(&self, authorities: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        lock(&self.asking).insert(self.host.clone());
+        self.own.resolve(authorities, schemes)
+    }
+
+    fn has_certs(&self) -> bool {
+        self.own.has_certs()
+    }
 }
 
 /// The files of a registry's folders, with the times of their last change.
@@ -51,17 +75,27 @@ impl RegistryTls {
         Self { policy, ..self }
     }
 
+    /// Returns whether a registry asked for a client certificate.
+    pub(super) fn was_asked_by(&self, authority: &str) -> bool {
+        lock(&self.asking).contains(authority)
+    }
+
     /// Returns the settings for one registry, `host[:port]`.
     async fn of(&self, authority: &str) -> TlsConfigResult {
         let folders: Vec<PathBuf> = self.certs.iter().map(|certs| certs.join(authority)).collect();
         let system = (!self.policy.is_insecure(authority)).then(|| self.system.clone());
-        let (hosts, authority) = (self.hosts.clone(), authority.to_owned());
+        let (hosts, asking, authority) = (self.hosts.clone(), self.asking.clone(), authority.to_owned());
         let load = move || {
             let files: Files = folders.iter().flat_map(|folder| files_in(folder)).collect();
             if let Some((_, config)) = lock(&hosts).get(&authority).filter(|(known, _)| *known == files) {
                 return config.clone();
             }
             let config = make(system.as_ref().map(|system| system.get_or_init(Trust::of_system)), &files);
+            let config = config.map(|mut config| {
+                let own = config.client_auth_cert_resolver;
+                config.client_auth_cert_resolver = Arc::new(NotedIdentity { own, host: authority.clone(), asking });
+                Arc::new(config)
+            });
             lock(&hosts).insert(authority, (files, config.clone()));
             config
         };
@@ -85,7 +119,7 @@ fn files_in(folder: &Path) -> Files {
 
 /// Makes the settings from a registry's files. One that cannot be read is left out: keys are often for root alone, and the
 /// registry may not ask for one.
-fn make(system: Option<&Trust>, files: &Files) -> TlsConfigResult {
+fn make(system: Option<&Trust>, files: &Files) -> Result<ClientConfig, String> {
     let ending = |end: &'static str| {
         files.iter().map(|(path, _)| path).filter(move |path| path.extension().is_some_and(|it| it == end))
     };
@@ -97,7 +131,7 @@ fn make(system: Option<&Trust>, files: &Files) -> TlsConfigResult {
     let mut config = client_config(trust, identity).map_err(|error| error.to_string())?;
     // HTTP/2 is offered in the handshake (RFC 7301).
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-    Ok(Arc::new(config))
+    Ok(config)
 }
 
 #[cfg(test)]

@@ -129,7 +129,9 @@ impl PatroniCluster {
     /// Decides whether the member of a rule may be stopped now.
     pub fn way(&self, rule: &MemberRule, now: &Situation) -> Way {
         let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
-        let leads = member.is_primary() || member.is_silent_leader();
+        // A log may say nothing of a role, and that is no sign of a fault.
+        let is_alone = self.members.len() == 1 && !self.has_answered && member.state != MemberState::Down;
+        let leads = member.is_primary() || member.is_silent_leader() || is_alone;
         if self.is_paused && !now.is_drain && !(now.goes_back && member.state == MemberState::Down) {
             let why = "Patroni is paused, and would leave PostgreSQL stopped after the restart";
             return Way::Blocked(
@@ -147,7 +149,7 @@ impl PatroniCluster {
         if now.has_switched && !leads && self.primary().is_none() {
             return Way::Blocked(Code::ClusterNotWhole, self.not_whole("no member has become the primary".to_owned()));
         }
-        let is_tolerant = now.goes_back || now.is_drain || rule.allows_not_whole;
+        let is_tolerant = now.goes_back || now.is_drain || rule.allows_not_whole || is_alone;
         // A member that is of no use to the cluster can only get better.
         let is_lost = member.state == MemberState::Down || member.streams == Some(false);
         let mut others = self.members.iter().filter(|other| !other.is(&rule.service));

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use super::Turn;
 use super::probe::CONTROLS;
-use super::service::{self, Aim, Gates, Reading, ServiceMemory};
+use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
 use crate::cluster::Cluster;
@@ -27,9 +27,17 @@ use pinnace_core::registry::LookupError;
 use pinnace_core::swarm::{PLACEMENT, SpecCopy, Task, TaskState};
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
 
+/// What the watch over a step about an image remembers, with its further checks.
+pub(super) struct ImageMemory {
+    service: ServiceMemory,
+    member: super::members::GateMemory,
+    probe: super::probe::ProbeMemory,
+    hold: super::canary::HoldMemory,
+}
+
 impl SpecEditor for ImageStep {
     type Revision = ServiceRevision;
-    type Memory = ServiceMemory;
+    type Memory = ImageMemory;
 
     fn id(&self) -> &ServiceId {
         &self.service
@@ -115,16 +123,12 @@ impl SpecEditor for ImageStep {
         update.map(Some).map_err(refused)
     }
 
-    fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ServiceMemory {
-        ServiceMemory::new(known)
+    fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
+        let (member, probe, hold) = Default::default();
+        ImageMemory { service: ServiceMemory::new(known), member, probe, hold }
     }
 
-    async fn observe(
-        &self,
-        run: &mut ChangeRun,
-        watch: &mut Watch<'_>,
-        memory: &mut ServiceMemory,
-    ) -> Option<WatchEnd> {
+    async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ImageMemory) -> Option<WatchEnd> {
         let Turn { at, step, direction } = watch.turn;
         let mut seen = match Reading::take(run, watch, &self.service).await {
             Ok(seen) => seen,
@@ -144,13 +148,13 @@ impl SpecEditor for ImageStep {
             Ok(verdict) => verdict,
             Err(problem) => return Some(WatchEnd::Failed(problem)),
         };
-        let Gates { hold, probe, .. } = &mut memory.gates;
+        let ImageMemory { hold, probe, .. } = memory;
         if let Some(canary) = canary
             && let ControlFlow::Break(end) = run.keep_hold(watch, (self, canary), &seen, (hold, probe), &verdict).await
         {
             return end;
         }
-        let end = memory.follow(run, watch, &seen, verdict).await?;
+        let end = memory.service.follow(run, watch, &seen, verdict).await?;
         let had_tasks = direction == Direction::Forward && step.effect.restarts + step.effect.stays > 0;
         if matches!(end, WatchEnd::Converged) && had_tasks && seen.revision.service.mode == ServiceMode::Replicated(0) {
             let why = "another client set 0 replicas: it is not known whether the new image runs well";
@@ -161,15 +165,15 @@ impl SpecEditor for ImageStep {
             let ran = |task: &&Task| watch.up.value.contains(&task.id) && task.state == TaskState::Running;
             let text = match seen.tasks.iter().filter(ran).count() {
                 0 => "its tasks ran to their end".to_owned(),
-                tasks => self.care.checked(tasks, watch.settle, memory.gates.probe.passes()),
+                tasks => self.care.checked(tasks, watch.settle, memory.probe.passes()),
             };
             run.emit(ChangeEventKind::Checked { unit: at, text });
         }
         Some(end)
     }
 
-    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ServiceMemory, problem: Problem) -> Problem {
-        memory.explain(&run.cluster, self.toward(turn.direction), problem).await
+    async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, memory: &ImageMemory, problem: Problem) -> Problem {
+        memory.service.explain(&run.cluster, self.toward(turn.direction), problem).await
     }
 }
 
@@ -178,25 +182,24 @@ async fn judge(
     step: &ImageStep,
     run: &mut ChangeRun,
     watch: &mut Watch<'_>,
-    memory: &mut ServiceMemory,
+    memory: &mut ImageMemory,
     seen: &Reading,
 ) -> Result<Verdict, Problem> {
     let Turn { at, direction, .. } = watch.turn;
-    let aim = Aim { image: step.toward(direction), scaling: None, since: memory.since(seen.rollout_start()) };
-    let mut gates = std::mem::take(&mut memory.gates);
-    let look = memory.take_in(watch, seen, aim);
+    let aim = Aim { image: step.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
+    let look = memory.service.take_in(watch, seen, aim);
     let canary = step.care.canary.filter(|_| direction == Direction::Forward && run.progress.hold(at).stands());
     let verdict = canary.map_or_else(|| assess_image(&look), |canary| assess_canary(&look, canary.tasks));
     let is_in = |task: &Task, states: &[TaskState]| task.desired == TaskState::Running && states.contains(&task.state);
     let has_started =
         look.tasks.iter().any(|task| is_in(task, &[TaskState::Starting, TaskState::Running]) && look.is_fresh(task));
-    let verdict = run.hold_at_gate(watch, &mut gates.member, verdict, has_started).await;
+    let verdict = run.hold_at_gate(watch, &mut memory.member, verdict, has_started).await;
     let old = look.tasks.iter().filter(|task| is_in(task, &[TaskState::Running]) && !look.is_fresh(task));
-    let verdict =
-        run.ask_probe(watch, &mut gates.probe, verdict, old.take(CONTROLS).map(|task| task.id.clone()).collect()).await;
+    let verdict = run
+        .ask_probe(watch, &mut memory.probe, verdict, old.take(CONTROLS).map(|task| task.id.clone()).collect())
+        .await;
     service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
-    let failure = gates.member.failure.take().or(gates.probe.failure.take());
-    memory.gates = gates;
+    let failure = memory.member.failure.take().or(memory.probe.failure.take());
     failure.map_or(Ok(verdict), Err)
 }
 

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Turn;
-use super::members::GateMemory;
 use super::spec_edit::watch::{Watch, WatchEnd, failure};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
 use crate::cluster::Cluster;
@@ -186,14 +185,6 @@ pub(super) struct Aim<'a> {
     pub since: Option<Time>,
 }
 
-/// What the further checks of a step about an image remember.
-#[derive(Default)]
-pub(super) struct Gates {
-    pub member: GateMemory,
-    pub probe: super::probe::ProbeMemory,
-    pub hold: super::canary::HoldMemory,
-}
-
 /// What the watch over a service remembers.
 #[derive(Default)]
 pub(super) struct ServiceMemory {
@@ -207,7 +198,6 @@ pub(super) struct ServiceMemory {
     continued: u32,
     /// The most tasks that counted as up because they had completed.
     completed: usize,
-    pub gates: Gates,
 }
 
 impl ServiceMemory {

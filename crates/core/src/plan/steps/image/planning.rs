@@ -247,7 +247,12 @@ impl Planner<'_> {
         if action == StepAction::None || !self.world.knows_history(&service.id) {
             return Vec::new();
         }
-        landings(self.world, self.group, service, &target.image)
+        // Finding all images costs about as much as finding ten, one by one.
+        if self.steps.len() < 10 {
+            return landings(self.world, self.group, service, &target.image);
+        }
+        let places = self.image_places.get_or_init(|| crate::history::ImagePlaces::of(self.world, self.group));
+        places.landings(self.world, service, &target.image)
     }
 
     /// Adds the findings about the circumstances of a step: its nodes, a running rollout, the update
