@@ -258,6 +258,10 @@ impl Progress {
                 if *state == StepState::Failed && was == StepState::Updating && self.given_up.take() != Some(at) {
                     self.passed.remove(&at);
                 }
+                // A step that goes forward again has its way back again.
+                if *state == StepState::Updating {
+                    self.not_back.remove(&at);
+                }
                 if *state == StepState::Failed && (was == StepState::RollingBack || step.direction == Direction::Back) {
                     self.not_back.insert(at);
                 }
