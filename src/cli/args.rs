@@ -86,6 +86,52 @@ pub struct PinEditArgs {
     pub pins: Option<PathBuf>,
 }
 
+/// What `plan` and `apply` change.
+#[derive(Clone, Debug, ClapArgs)]
+#[command(next_help_heading = "Pins")]
+pub struct WishArgs {
+    /// Edit of the pins in force
+    #[command(flatten)]
+    pub edit: PinEditArgs,
+    /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
+    #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
+    #[arg(conflicts_with_all = ["pin", "unpin", "pins"])]
+    pub drift: Option<DriftChoice>,
+    /// Pin the newest image of each service up to this level, unless it changes a database's data
+    #[arg(long, value_enum, value_name = "LEVEL", conflicts_with_all = ["pin", "unpin", "pins", "drift"])]
+    pub update: Option<UpdateLevel>,
+}
+
+impl WishArgs {
+    pub fn is_some(&self) -> bool {
+        self.edit.is_some() || self.drift.is_some() || self.update.is_some()
+    }
+}
+
+/// The largest update that is taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum UpdateLevel {
+    /// What the same tag names now
+    Digest,
+    /// Also fixes and rebuilds
+    Patch,
+    /// Also newer minor versions
+    Minor,
+}
+
+/// The arguments of `outdated` and `keep`.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct SurveyArgs {
+    /// Only this group, member or service
+    pub group: Option<String>,
+    /// Also ask for what Docker Hub counts as pulls: build times and base images, or the images of each index
+    #[arg(long)]
+    pub details: bool,
+    /// Print JSON
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
 /// Options that become part of a plan.
 #[derive(Clone, Debug, Default, ClapArgs)]
 #[command(next_help_heading = "Plan")]
@@ -306,6 +352,12 @@ pub enum Verb {
     Why(WhyArgs),
     /// Show where an image, a base image or a package runs, in all clusters
     Where(SearchArgs),
+    /// Show which services have a newer build or version
+    #[command(after_help = help::OUTDATED)]
+    Outdated(SurveyArgs),
+    /// Print every image that runs or that a rollback may need, for clean-ups to spare
+    #[command(after_help = help::KEEP)]
+    Keep(SurveyArgs),
     /// Show the logs of a service, a member or a group, merged in time
     Logs(LogsArgs),
     /// Show the pins in force, and which of them decides the image of each service
@@ -316,6 +368,9 @@ pub enum Verb {
         /// Print the permanent fix: for pgEdge's API, for the stack file, or as a docker command
         #[arg(long, requires = "group", help_heading = "Output")]
         permanent: bool,
+        /// Write the images of pins and rollbacks into this stack file, and change nothing else of it; `-` filters standard input
+        #[arg(long, value_name = "FILE", requires = "group", conflicts_with = "permanent", help_heading = "Output")]
+        write: Option<PathBuf>,
         /// Print JSON
         #[arg(long, help_heading = "Output")]
         json: bool,
@@ -329,6 +384,9 @@ pub enum Verb {
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]
         explain: Option<String>,
+        /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check
+        #[arg(long, value_name = "FILE", conflicts_with_all = ["explain", "pin", "unpin", "pins"], help_heading = "Pins")]
+        stack_file: Option<PathBuf>,
         /// Edit of the pins to check
         #[command(flatten)]
         edit: PinEditArgs,
@@ -341,13 +399,9 @@ pub enum Verb {
     Plan {
         /// Group, member or service whose pins are edited
         group: String,
-        /// Edit of the pins in force
+        /// What to change
         #[command(flatten)]
-        edit: PinEditArgs,
-        /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
-        #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
-        #[arg(conflicts_with_all = ["pin", "unpin", "pins"], help_heading = "Pins")]
-        drift: Option<DriftChoice>,
+        wish: WishArgs,
         /// Options that become part of the plan
         #[command(flatten)]
         plan: PlanArgs,
@@ -364,13 +418,9 @@ pub enum Verb {
         /// Group, member or service whose pins are edited, or the file of a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
         group: String,
-        /// Edit of the pins in force
+        /// What to change
         #[command(flatten)]
-        edit: PinEditArgs,
-        /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
-        #[arg(long, value_enum, num_args = 0..=1, default_missing_value = "to-pin", require_equals = true)]
-        #[arg(conflicts_with_all = ["pin", "unpin", "pins"], help_heading = "Pins")]
-        drift: Option<DriftChoice>,
+        wish: WishArgs,
         /// Options that become part of the plan
         #[command(flatten)]
         plan: PlanArgs,

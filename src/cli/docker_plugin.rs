@@ -50,6 +50,11 @@ pub(super) fn answer() -> Option<Exit> {
         }));
         return Some(Exit::Done);
     }
+    if args.get(1).is_some_and(|first| first == "__complete") {
+        // Cobra's word for no completions.
+        Out::Standard.line(":4");
+        return Some(Exit::Done);
+    }
     let failure = match command(&args) {
         Ok(mut command) => usage(format!("cannot start: {}", command.exec()), "run `pinnace` without `docker`"),
         Err(failure) => failure,

@@ -32,6 +32,15 @@ Examples:
   pinnace where sha256:5b0b…             a digest or its beginning: of an index, or of one platform
   pinnace where --base debian:12 --all   also in all Docker contexts
   pinnace where --package openssl@3.0.17 --json";
+pub(super) const OUTDATED: &str = "\
+Examples:
+  pinnace outdated
+  pinnace outdated shop --details    with build times and base images
+  pinnace outdated --all --json      in all clusters";
+pub(super) const KEEP: &str = "\
+Examples:
+  pinnace keep            one image on each line; exit code 1 if the list may be incomplete
+  pinnace keep --json     with the services that need each";
 pub(super) const LOGS: &str = "\
 Examples:
   pinnace logs shop_api                           the last lines of each task, in the order of their times
@@ -51,6 +60,7 @@ pub(super) const PLAN: &str = "\
 Examples:
   pinnace plan storefront --pin ghcr.io/acme/postgres:17.9
   pinnace plan storefront --pin n1=ghcr.io/acme/postgres:17.9 --out plan.json
+  pinnace plan shop --update patch
   pinnace plan storefront --drift=accept";
 pub(super) const APPLY: &str = "\
 Examples:

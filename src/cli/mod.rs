@@ -135,17 +135,25 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Logs(args) => Box::pin(logs::run(stage, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(stage, &asked)).await,
         Verb::Why(asked) => why::run(stage, &asked.target, asked.json).await,
-        Verb::Pins { group: Some(group), permanent: true, json } => show_pins::permanent(stage, &group, json).await,
+        Verb::Outdated(asked) => Box::pin(images::outdated::run(stage, &asked)).await,
+        Verb::Keep(asked) => Box::pin(images::keep::run(stage, &asked)).await,
+        Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
+            Box::pin(change::stack_file::write(stage, &group, &file, json)).await
+        }
+        Verb::Check { group: Some(group), stack_file: Some(file), json, .. } => {
+            Box::pin(change::stack_file::check(stage, &group, &file, json)).await
+        }
+        Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(stage, &group, json).await,
         Verb::Pins { group, json, .. } => show_pins::run(stage, group.as_deref(), json).await,
         Verb::Check { explain: Some(code), json, .. } => check::explain(&stage.out, &code, json),
         Verb::Check { group, edit, json, .. } => {
             Box::pin(check::run(stage, &group.unwrap_or_default(), &edit, json)).await
         }
-        Verb::Plan { group, edit, drift, plan: options, out, json } => {
-            Box::pin(plan::run(stage, &group, (&edit, drift), &options, out.as_deref(), json)).await
+        Verb::Plan { group, wish, plan: options, out, json } => {
+            Box::pin(plan::run(stage, &group, &wish, &options, out.as_deref(), json)).await
         }
-        Verb::Apply { group, edit, drift, plan: options, apply: how, dry_run, json } => {
-            Box::pin(apply::apply(stage, &group, (&edit, drift), &options, &how, (dry_run, json))).await
+        Verb::Apply { group, wish, plan: options, apply: how, dry_run, json } => {
+            Box::pin(apply::apply(stage, &group, &wish, &options, &how, (dry_run, json))).await
         }
         Verb::Rollback { target, to, choice, args } => {
             Box::pin(apply::rollback(stage, &target, to.as_deref(), choice.options(), &args)).await

@@ -16,10 +16,10 @@ use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
 pub fn reads_each(verb: &Verb) -> bool {
     match verb {
-        Verb::Pins { permanent, .. } => !permanent,
-        Verb::Check { explain, .. } => explain.is_none(),
+        Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
+        Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_none(),
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
-        Verb::Status { .. } | Verb::Why(_) | Verb::History { .. } => true,
+        Verb::Status { .. } | Verb::Why(_) | Verb::History { .. } | Verb::Outdated(_) | Verb::Keep(_) => true,
         _ => false,
     }
 }
@@ -32,6 +32,7 @@ pub fn wants_json(verb: &Verb) -> bool {
         }
         Verb::Journal { verb: JournalVerb::Check { json } } => *json,
         Verb::Why(asked) => asked.json,
+        Verb::Outdated(asked) | Verb::Keep(asked) => asked.json,
         Verb::Logs(asked) => asked.json,
         Verb::Events(asked) => asked.json,
         _ => false,

@@ -26,6 +26,7 @@ pub type FuzzTarget = (&'static str, &'static [&'static str], fn(&[u8]));
 pub const TARGETS: &[FuzzTarget] = &[
     ("reference", &[], reference),
     ("pins", &[], pin_document),
+    ("stack-file", &[], stack_file),
     ("version-manifest", &[], version_manifest),
     ("theme", &["themes"], theme),
     ("keymap", &["keymaps"], keymap),
@@ -66,6 +67,15 @@ fn pin_document(data: &[u8]) {
         let is_set = edited.pins.get(scope).is_some_and(|pin| pin == "r/a:9");
         assert!(is_set || (!is_whole && edited.slips.iter().any(|slip| slip.code == Code::PinSyntax)), "{scope:?}");
         assert!(!is_whole || edited.pins.len() == document.pins.len(), "{scope:?}: other pins change too");
+    }
+}
+
+fn stack_file(data: &[u8]) {
+    use pinnace_core::stack_file::{Variables, write};
+    let images = ["a", "b", "c", "d"].map(|service| (service.to_owned(), "r/a:9".to_owned())).into();
+    if let Ok(written) = write(&text(data), &images, &Variables::new()) {
+        let again = write(&written.text, &images, &Variables::new()).unwrap();
+        assert_eq!((again.text, again.left.len()), (written.text, written.left.len()));
     }
 }
 

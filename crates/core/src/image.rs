@@ -187,6 +187,15 @@ impl ImageRef {
         format!("{}@{digest}", self.repository())
     }
 
+    /// Returns the text, with `latest` if it has neither tag nor digest.
+    pub fn with_tag(&self) -> String {
+        if self.tag.is_some() || self.digest.is_some() || self.is_id() {
+            self.text.clone()
+        } else {
+            format!("{}:latest", self.text)
+        }
+    }
+
     /// Returns the text without its digest.
     pub fn without_digest(&self) -> &str {
         self.text.split('@').next().unwrap_or_default()

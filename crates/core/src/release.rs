@@ -19,11 +19,34 @@ enum Stage {
 /// Spilo's `p2`, SQL Server's `CU27`.
 const COUNTERS: [&str; 5] = ["r", "ls", "b", "p", "cu"];
 
+/// The words after which a number counts builds, as in pgEdge's `standard-2`. After any other it may name a variant: `debian-12`.
+const BEFORE_COUNTERS: [&str; 7] = ["standard", "minimal", "build", "rev", "patch", "hotfix", "security"];
+
+/// What the tags of one variant and precision have in common.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Shape {
+    has_v: bool,
+    /// The count of the version's numbers; `None` if a build number makes any count exact.
+    pub precision: Option<usize>,
+    variant: Vec<String>,
+    /// The letters of each counter, and the count of its numbers.
+    builds: Vec<(String, usize)>,
+}
+
+/// The place of a release among those of its shape, the oldest first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    pub version: Vec<u64>,
+    stage: Stage,
+    pub builds: Vec<Vec<u64>>,
+}
+
 /// A tag, taken apart: `RELEASE.2025-04-22T22-12-26Z`, `v3.5.0-rc2`, `16.4.0-debian-12-r28`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Release {
     /// The letters before the version, without a `v`.
     prefix: String,
+    has_v: bool,
     pub version: Version,
     pub scheme: TagScheme,
     stage: Stage,
@@ -38,6 +61,7 @@ impl Release {
     pub fn parse(tag: &str) -> Option<Self> {
         let tag = tag.to_ascii_lowercase();
         let (prefix, rest) = tag.split_at(tag.find(|c: char| c.is_ascii_digit())?);
+        let has_v = prefix.ends_with('v');
         let prefix = prefix.strip_suffix('v').unwrap_or(prefix);
         let (numbers, rest) = Version::at_start(rest)?;
         let scheme = TagScheme::of(&tag[prefix.len()..tag.len() - rest.len()])?;
@@ -47,6 +71,7 @@ impl Release {
         }
         let mut release = Self {
             prefix: prefix.to_owned(),
+            has_v,
             version: numbers,
             scheme,
             stage: Stage::Final,
@@ -96,6 +121,44 @@ impl Release {
         }
     }
 
+    pub(crate) fn is_final(&self) -> bool {
+        self.stage == Stage::Final
+    }
+
+    /// Returns what all releases of its variant and precision have in common, and its place among them.
+    pub(crate) fn shape(&self) -> (Shape, Place) {
+        // Java writes `25_36` for its first release, and `8u462-b08` for an old one.
+        let letters = |letters: &str| if letters == "b" { String::new() } else { letters.to_owned() };
+        let mut builds: Vec<(String, Version)> =
+            self.builds.iter().map(|(name, number)| (letters(name), number.clone())).collect();
+        let is_exact = builds.iter().any(|(name, number)| name.is_empty() && number.numbers().len() == 1);
+        let mut variant = Vec::new();
+        for (at, word) in self.variant.iter().enumerate() {
+            let (name, number) = word.split_at(word.find(|c: char| c.is_ascii_digit()).unwrap_or(word.len()));
+            let before = self.variant[..at].last().map_or("", String::as_str);
+            match Version::parse(number) {
+                // The last number of `spock5.0.6` moves; `php8.2` is a variant.
+                Some(version) if version.numbers().len() == 3 && !name.is_empty() => {
+                    variant.push(format!("{name}{}", version.first(2)));
+                    builds.push((name.to_owned(), Version::of(&version.numbers()[2..])));
+                }
+                Some(version) if name.is_empty() && BEFORE_COUNTERS.contains(&before) => {
+                    builds.push((before.to_owned(), version))
+                }
+                _ if is_commit(word) => variant.push("a commit".to_owned()),
+                _ => variant.push(word.clone()),
+            }
+        }
+        let shape = Shape {
+            has_v: self.has_v,
+            precision: Some(self.version.numbers().len()).filter(|_| !is_exact),
+            variant,
+            builds: builds.iter().map(|(name, number)| (name.clone(), number.numbers().len())).collect(),
+        };
+        let builds = builds.into_iter().map(|(_, number)| number.numbers().to_vec()).collect();
+        (shape, Place { version: self.version.numbers().to_vec(), stage: self.stage, builds })
+    }
+
     /// Returns whether the numbers of both can be compared.
     pub(crate) fn is_comparable(&self, other: &Self) -> bool {
         self.prefix == other.prefix && self.scheme.is_comparable(other.scheme)
@@ -133,6 +196,24 @@ pub(crate) fn is_older(tag: &str, other: &str) -> bool {
     Release::parse(tag).zip(Release::parse(other)).is_some_and(|(ours, theirs)| ours.is_before(&theirs))
 }
 
+/// Compiles a pattern that has to match a whole tag.
+///
+/// # Errors
+/// What is wrong with it.
+pub(crate) fn whole_tag(pattern: &str) -> Result<regex::Regex, String> {
+    let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().replace("error: ", "");
+    let regex = regex::Regex::new(pattern).and_then(|_| regex::Regex::new(&format!("^(?:{pattern})$"))).map_err(why)?;
+    if regex.captures_len() > 1 { Ok(regex) } else { Err("it has no group in parentheses for a number".to_owned()) }
+}
+
+fn is_commit(word: &str) -> bool {
+    let has = |kind: fn(&u8) -> bool| word.as_bytes().iter().any(kind);
+    word.len() >= 7
+        && word.bytes().all(|b| b.is_ascii_hexdigit())
+        && has(u8::is_ascii_digit)
+        && has(u8::is_ascii_alphabetic)
+}
+
 /// Splits a word into letters and the number behind them, if any: `rc2`, `beta.3`, `rc`. `None` if more follows.
 fn counted(word: &str) -> Option<(&str, Option<u64>)> {
     let (letters, rest) = word.split_at(word.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(word.len()));
@@ -148,7 +229,8 @@ fn stage(word: &str) -> Option<Stage> {
         ("dev", Some(number)) => Stage::Development(number),
         ("alpha", number) => Stage::Alpha(number.unwrap_or(0)),
         ("beta", number) => Stage::Beta(number.unwrap_or(0)),
-        ("m", Some(number)) => Stage::Milestone(number),
+        ("m" | "milestone", Some(number)) => Stage::Milestone(number),
+        ("pre" | "preview" | "snapshot", number) => Stage::Development(number.unwrap_or(0)),
         ("rc", number) => Stage::Candidate(number.unwrap_or(0)),
         _ => return None,
     })

@@ -12,6 +12,7 @@ pub enum FileKind {
     /// The complete spec of a database.
     Spec,
     Plan,
+    StackFile,
     VersionManifest,
     /// Docker's `config.json`, or the description of a context.
     Docker,
@@ -24,14 +25,15 @@ pub enum FileKind {
 
 impl FileKind {
     /// All kinds, with their names in the manual.
-    pub const ALL: [(Self, &'static str); 9] = [
+    pub const ALL: [(Self, &'static str); 10] = [
         (Self::Configuration, "configuration, keymap, theme, contract"),
         (Self::Pins, "pins"),
         (Self::Spec, "spec of a database"),
         (Self::Plan, "saved plan"),
+        (Self::StackFile, "stack file"),
         (Self::VersionManifest, "version manifest"),
         (Self::Docker, "Docker's `config.json` and contexts"),
-        (Self::Certificates, "certificates and keys"),
+        (Self::Certificates, "certificates, keys and trusted roots"),
         (Self::Recording, "recording"),
         (Self::Scenario, "world for `sim`"),
     ];
@@ -40,7 +42,7 @@ impl FileKind {
     pub const fn limit(self) -> u64 {
         match self {
             Self::Configuration | Self::Pins => 1_000_000,
-            Self::Spec | Self::Docker | Self::Certificates | Self::Scenario => 4_000_000,
+            Self::Spec | Self::StackFile | Self::Docker | Self::Certificates | Self::Scenario => 4_000_000,
             Self::VersionManifest => 4_200_000,
             Self::Plan => 8_000_000,
             Self::Recording => 400_000_000,
@@ -58,17 +60,34 @@ impl FileKind {
 /// # Errors
 /// Where the bytes are neither, as a clause.
 pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    decode_exactly(bytes).map(|(text, _)| tidy(text))
+}
+
+/// How a text was saved.
+#[derive(Clone, Copy, Debug)]
+pub struct Encoding(Option<fn(u16) -> [u8; 2]>);
+
+impl Encoding {
+    pub fn encode(self, text: &str) -> Vec<u8> {
+        self.0.map_or_else(|| text.as_bytes().to_vec(), |bytes| text.encode_utf16().flat_map(bytes).collect())
+    }
+}
+
+/// Decodes like [`decode`], but keeps the mark and the line ends, so that the text can be written back.
+///
+/// # Errors
+/// Where the bytes are no text.
+pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
     // Each format that pinnace reads begins with a character of ASCII, so a zero beside it shows UTF-16.
-    let text = match bytes[..] {
+    Ok(match bytes[..] {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err("it is UTF-32: save it as UTF-8".to_owned()),
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => utf16(&bytes, u16::from_le_bytes)?,
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => utf16(&bytes, u16::from_be_bytes)?,
-        _ => String::from_utf8(bytes).map_err(|error| {
+        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => (utf16(&bytes, u16::from_le_bytes)?, Encoding(Some(u16::to_le_bytes))),
+        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => (utf16(&bytes, u16::from_be_bytes)?, Encoding(Some(u16::to_be_bytes))),
+        _ => String::from_utf8(bytes).map(|text| (text, Encoding(None))).map_err(|error| {
             let good = &error.as_bytes()[..error.utf8_error().valid_up_to()];
             not_text(good.split(|byte| *byte == b'\n').count(), "UTF-8")
         })?,
-    };
-    Ok(tidy(text))
+    })
 }
 
 /// Decodes like [`decode`], but replaces what is not UTF-8.

@@ -108,6 +108,11 @@ fn exact_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatc
         Err(NameMatchError::Unknown { .. }) => {}
         Err(error) => return Err(error),
     }
+    if let Some(service) =
+        name.strip_prefix("service/").and_then(|name| world.services.values().find(|one| one.name == name))
+    {
+        return Ok((GroupKey::of(service), Scope::Service(service.name.clone())));
+    }
     if let Some((left, member)) = name.rsplit_once('/')
         && let Ok(key) = group(world, left)
     {

@@ -197,6 +197,11 @@ impl Cluster {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
+            FactQuery::Digest(text) => learned(FactUpdate::Digest(text.clone(), Box::pin(self.digest(text)).await)),
+            FactQuery::Signature(query) => {
+                let signed = Box::pin(crate::signatures::signer(self.registry().await, query)).await;
+                learned(FactUpdate::Signature(query.clone(), self.learned(signed, FactSource::Registry)))
+            }
             FactQuery::Versions => learned(FactUpdate::Versions(self.versions().await)),
             FactQuery::Login(host) => learned(FactUpdate::Login(host.clone(), self.login_for(host).await)),
             FactQuery::Local(text) => {
@@ -224,6 +229,14 @@ impl Cluster {
     async fn image_info(&self, text: &str) -> Fact<Arc<ImageInfo>> {
         let answer = match ImageRef::parse(text) {
             Ok(image) => self.registry().await.image_info(&image).await.map(Arc::new),
+            Err(error) => Err(LookupError::Other(error.to_string())),
+        };
+        self.learned(answer, FactSource::Registry)
+    }
+
+    async fn digest(&self, text: &str) -> Fact<pinnace_core::image::Digest> {
+        let answer = match ImageRef::parse(text) {
+            Ok(image) => self.registry().await.digest(&image).await,
             Err(error) => Err(LookupError::Other(error.to_string())),
         };
         self.learned(answer, FactSource::Registry)

@@ -40,6 +40,7 @@ actions! {
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
     NodeActions, "node-actions", "drain, pause …", "Lists what can be done with this node: drain, pause, activate, promote, demote or remove it; the picked action opens its plan.";
+    Outdated, "outdated", "outdated", "Lists the services that have a newer build or version, and plans their updates.";
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     History, "history", "history", "Shows the changes by all operators: those of the service or group that this screen is about, else those of the whole cluster.";
@@ -169,6 +170,7 @@ named! {
         Change, "change", "A change: running, unfinished or ended.";
         History, "history", "The history of changes.";
         Candidates, "candidates", "The rollback candidates of a service.";
+        Outdated, "outdated", "The services that have a newer build or version.";
         Logs, "logs", "The logs of a task, a service or a group.";
         Image, "image", "The details of an image.";
         Messages, "messages", "The messages of this session.";

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
-use crate::cli::args::{DriftChoice, OnFailureArg, PinEditArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
+use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
@@ -36,7 +36,7 @@ use pinnace_engine::execute::{
 pub async fn apply(
     stage: &CliContext,
     group: &str,
-    (edit, settle): (&PinEditArgs, Option<DriftChoice>),
+    wish: &crate::cli::args::WishArgs,
     ways: &PlanArgs,
     how: &SharedApplyArgs,
     (dry_run, json): (bool, bool),
@@ -44,7 +44,7 @@ pub async fn apply(
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
-        if edit.is_some() || settle.is_some() || ways.is_some() {
+        if wish.is_some() || ways.is_some() {
             let hint = "plan again with them: `pinnace plan GROUP --pin … --out FILE`";
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
         }
@@ -63,10 +63,7 @@ pub async fn apply(
         drawn
     } else {
         let target = selector::target(&world, group)?;
-        let (goal, mut edited) = planning::goal(&session, &mut world, target, (edit, settle)).await?;
-        let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
-        edited.remarked(&mut drawn.draft.plan);
-        drawn
+        super::wish::plan(&session, &mut world, target, wish, ways).await?
     };
     if dry_run {
         return drawn.show(&session, None, how.settle, json);

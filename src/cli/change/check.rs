@@ -5,10 +5,13 @@ use serde_json::json;
 use super::pin_edit::{self, EditedPinDoc};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out::Out;
+use crate::cli::out::{Out, counted};
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::finding::{Code, Finding, Severity, gathered};
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
+use pinnace_core::registry::Facts;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::world::World;
 use pinnace_core::{check, pins, selector};
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
@@ -16,21 +19,38 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
-    let before = session.pins_in_force(&mut world, &group).await?;
-    let EditedPinDoc { text, remarks, set } = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
+    let edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
+    let checked = counted(pins::read(&edited.text).pins.len(), "pin");
+    let mut findings = findings(&session, &mut world, &mut session.facts(), &group, edited).await?;
+    let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
+    findings.retain(|finding| {
+        scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)
+    });
+    Ok(report(&session.out, &group, &checked, findings, json))
+}
+
+/// Returns the findings about a group's edited pins, about their plan, and about what runs.
+pub(super) async fn findings(
+    session: &Session,
+    world: &mut World,
+    facts: &mut Facts,
+    group: &GroupKey,
+    edited: EditedPinDoc,
+) -> Result<Vec<Finding>, Failure> {
+    let before = session.pins_in_force(world, group).await?;
+    let EditedPinDoc { text, remarks, set } = edited;
     let doc = pins::read(&text);
-    let mut facts = session.facts();
-    session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
-    session.cluster.learn_running(&group, &world, &mut facts).await;
-    let placed = check::document(&group, &doc, &world, &facts);
+    session.cluster.learn_document(group, &doc, world, facts).await?;
+    session.cluster.learn_running(group, world, facts).await;
+    let placed = check::document(group, &doc, world, facts);
     let mut findings: Vec<Finding> = placed.into_iter().map(|placed| placed.finding).collect();
     findings.extend(remarks);
-    findings.extend(check::running_image_checks::check(&group, &pins::read(&before), &world, &facts));
-    findings.extend(check::running_image_checks::unchecked(&group, &world, &facts));
+    findings.extend(check::running_image_checks::check(group, &pins::read(&before), world, facts));
+    findings.extend(check::running_image_checks::unchecked(group, world, facts));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.
         let goal = Goal::Pins { group: group.clone(), text, set };
-        let draft = session.cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await?;
+        let draft = session.cluster.draft(&goal, &PlanOptions::default(), world, facts).await?;
         // The plan's copy of a finding may have a longer hint, which says how to override it.
         let is_known = |one: &Finding| {
             one.guess.is_some()
@@ -40,21 +60,22 @@ pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool
         planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));
         findings.extend(planned);
     }
-    let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
-    findings.retain(|finding| {
-        scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)
-    });
+    Ok(findings)
+}
+
+/// Prints findings; an error is exit code 1.
+pub(super) fn report(out: &Out, group: &GroupKey, checked: &str, findings: Vec<Finding>, json: bool) -> Exit {
     let findings = gathered(findings);
     if json {
-        session.out.json(&json!({ "group": group, "findings": findings }));
+        out.json(&json!({ "group": group, "findings": findings }));
     } else if findings.is_empty() {
-        session.out.line(&format!("{group}: {} checked, no findings", crate::cli::out::counted(doc.pins.len(), "pin")));
+        out.line(&format!("{group}: {checked} checked, no findings"));
     } else {
-        session.out.findings(&findings);
+        out.findings(&findings);
     }
     // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
     let bad = findings.iter().any(|finding| finding.severity == Severity::Error || finding.is(Code::ContractBroken));
-    Ok(if bad { Exit::Trouble } else { Exit::Done })
+    if bad { Exit::Trouble } else { Exit::Done }
 }
 
 /// Prints the explanation of one finding code, or of all codes.

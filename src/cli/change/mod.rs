@@ -8,3 +8,6 @@ pub(super) mod plan;
 pub(super) mod planning;
 pub(super) mod resume;
 pub(super) mod scale;
+pub(super) mod stack_file;
+mod update;
+mod wish;

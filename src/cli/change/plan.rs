@@ -2,9 +2,7 @@
 
 use std::path::Path;
 
-use super::planning;
-use super::planning::PlanWithInput;
-use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
+use crate::cli::args::PlanArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use pinnace_core::selector;
@@ -13,7 +11,7 @@ use pinnace_core::selector;
 pub async fn run(
     stage: &CliContext,
     group: &str,
-    (edit, settle): (&PinEditArgs, Option<DriftChoice>),
+    wish: &crate::cli::args::WishArgs,
     ways: &PlanArgs,
     out: Option<&Path>,
     json: bool,
@@ -21,8 +19,6 @@ pub async fn run(
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
     let target = selector::target(&world, group)?;
-    let (goal, mut edited) = planning::goal(&session, &mut world, target, (edit, settle)).await?;
-    let mut drawn = PlanWithInput::up(&session, &mut world, goal, ways).await?;
-    edited.remarked(&mut drawn.draft.plan);
+    let drawn = super::wish::plan(&session, &mut world, target, wish, ways).await?;
     drawn.show(&session, out, None, json)
 }

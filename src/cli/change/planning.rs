@@ -3,17 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use super::pin_edit;
-use super::pin_edit::EditedPinDoc;
+use crate::cli::args::PlanArgs;
 use crate::cli::args::ViaArg;
-use crate::cli::args::{DriftChoice, PinEditArgs, PlanArgs};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::{
-    CredentialPolicy, DriftResolution, Goal, PlanDraft, PlanOptions, SavedPlan, Scope, UpdateOrderOption, Via, moved,
-};
+use pinnace_core::plan::{CredentialPolicy, Goal, PlanDraft, PlanOptions, SavedPlan, UpdateOrderOption, Via, moved};
 use pinnace_core::sanitize::quoted_path;
 use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
@@ -191,27 +187,4 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
         care: ways.care(),
         ..PlanOptions::default()
     })
-}
-
-// The goal of `plan` and `apply`: an edit of the pins, or the resolution of drift.
-
-/// Returns the goal for a group, and the edited pin document.
-///
-/// # Errors
-/// If the edit names something unknown, or the record in force cannot be read.
-pub async fn goal(
-    session: &Session,
-    world: &mut World,
-    (group, scope): (GroupKey, Scope),
-    (edit, drift): (&PinEditArgs, Option<DriftChoice>),
-) -> Result<(Goal, EditedPinDoc), Failure> {
-    let Some(drift) = drift else {
-        let edited = pin_edit::edited(session, world, (&group, &scope), edit).await?;
-        return Ok((Goal::Pins { group, text: edited.text.clone(), set: edited.set.clone() }, edited));
-    };
-    let how = match drift {
-        DriftChoice::ToPin => DriftResolution::Back,
-        DriftChoice::Accept => DriftResolution::Accept,
-    };
-    Ok((Goal::Drift { group, scope, how }, EditedPinDoc::default()))
 }

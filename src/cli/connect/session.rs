@@ -187,7 +187,7 @@ impl Session {
     pub fn facts(&self) -> Facts {
         let settings = &self.config.settings;
         let facts = Facts::default().with_contracts(&self.config.contracts).with_bases(&settings.bases);
-        facts.with_control_plane(settings.control_plane(&self.name))
+        facts.with_rules(&settings.trust, &settings.tag_patterns).with_control_plane(settings.control_plane(&self.name))
     }
 
     /// Prints a warning if the journal is on this machine only.

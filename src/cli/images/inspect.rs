@@ -40,7 +40,7 @@ pub async fn run(stage: &CliContext, asked: &InspectArgs) -> Result<Exit, Failur
     if asked.tags {
         return tag_list::run(&session, &image, asked).await;
     }
-    let (nothing, mut facts, mut files) = (Facts::default(), Facts::default(), BTreeMap::new());
+    let (nothing, mut facts, mut files) = (Facts::default(), session.facts(), BTreeMap::new());
     let unread = BTreeMap::new();
     let (platform, contract) = (platform.as_ref(), contract.as_ref());
     let configured = Facts::default().with_bases(&session.config.settings.bases);

@@ -2,5 +2,7 @@
 
 pub(super) mod image_search;
 pub(super) mod inspect;
+pub(super) mod keep;
+pub(super) mod outdated;
 pub(super) mod short_digests;
 mod tag_list;

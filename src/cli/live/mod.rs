@@ -3,7 +3,7 @@
 mod databases;
 pub(super) mod logs;
 pub(super) mod node_conditions;
-mod returned;
+pub(super) mod returned;
 pub(super) mod show_pins;
 pub(super) mod status;
 pub(super) mod why;

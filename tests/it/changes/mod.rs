@@ -10,4 +10,5 @@ mod plans;
 mod revisions;
 pub mod rollback;
 mod scaling;
+mod stack_files;
 mod without_registry;

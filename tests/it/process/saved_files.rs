@@ -39,6 +39,12 @@ fn each_kind_gives_the_same_result_however_it_was_saved() {
             "plan db --pins s.json",
             "→",
         ),
+        (
+            "s.yml",
+            format!("# für\nservices:\n  a:\n    image: {app}:9\n"),
+            "check shop --stack-file s.yml",
+            "image-not-found",
+        ),
         ("a.plan", plan, "apply a.plan --dry-run", "shop_a"),
         (
             "c.toml",
@@ -106,6 +112,7 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
     machine.write("manifest.toml", "[manifest]\nfile = \"/dev/zero\"\n");
     for (kind, code, command) in [
         (FileKind::Pins, 2, "pinnace plan shop --pins - </dev/zero"),
+        (FileKind::StackFile, 2, "pinnace check shop --stack-file /dev/zero"),
         (FileKind::Plan, 2, "pinnace apply /dev/zero"),
         (FileKind::Configuration, 1, "pinnace --config /dev/zero config check"),
         (FileKind::Configuration, 2, "pinnace inspect $A:1 --contract /dev/zero"),

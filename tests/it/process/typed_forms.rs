@@ -10,7 +10,7 @@ use crate::support::terminal::Terminal;
 fn a_service_stands_for_itself_alone_by_any_of_its_names() {
     let machine = Machine::start();
     let id = machine.sim.with(|world| world.find_service("shop_a").unwrap().id.clone());
-    for name in ["shop_a", "SHOP_A", "shop/a", "Stack/Shop/A", &id, &id[..12]] {
+    for name in ["shop_a", "SHOP_A", "shop/a", "service/shop_a", "Stack/Shop/A", &id, &id[..12]] {
         let shown = machine.json(&format!("pinnace status {name} --json"));
         assert_eq!(
             shown["services"].as_array().unwrap().iter().map(|one| &one["name"]).collect::<Vec<_>>(),
@@ -49,6 +49,7 @@ fn an_image_is_taken_as_it_is_printed() {
         machine.says(&format!("pinnace where {form}"), 0, "shop_b");
         machine.says(&format!("pinnace inspect {form}"), 0, digest);
     }
+    machine.says("pinnace rollback shop_a --to app:1 --dry-run", 0, "1 unit");
     machine.says(&format!("pinnace rollback shop_a --to 3@{} --dry-run", &digest[..8]), 1, "no-way-back");
     machine.says("pinnace plan shop_a --pin $A:1@0123abcd", 2, "write the whole digest");
     machine.says("pinnace plan shop_a --pin https://$A:2", 1, "`https://` is not part of an image reference");

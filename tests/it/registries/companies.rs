@@ -170,6 +170,10 @@ fn a_proxy_is_used_as_the_variables_say() {
     let plain = format!("$PINNACE inspect --plain-http {} {}", lab.registry, image.text);
     assert!(company.must(&format!("HTTP_PROXY=jo:secret@{proxy} {plain}")).contains(&image.digest));
     assert!(!company.run(&format!("HTTP_PROXY={proxy} {plain}")).0, "the proxy wants its login");
+    assert!(
+        company.run(&format!("HTTP_PROXY=jo:wrong@{proxy} {plain}")).1.contains("proxy"),
+        "a wrong password is not the registry's"
+    );
 }
 
 #[test]

@@ -5,4 +5,5 @@ mod inspect;
 mod registry;
 mod registry_lab;
 mod registry_login;
+mod signatures;
 mod simulated_registry;

@@ -193,7 +193,10 @@ fn cluster_at(sim: &Arc<Sim>, host: EngineAddress, read_only: bool) -> Cluster {
 
 /// Returns the handle of a cluster whose images are in the simulated registries.
 fn with_registries(docker: Docker, sim: &Arc<Sim>) -> Cluster {
-    let dial = dial(sim);
+    with_dial(docker, dial(sim))
+}
+
+fn with_dial(docker: Docker, dial: RegistryTransport) -> Cluster {
     let policy = ConnectionPolicy {
         insecure: vec![HUB.to_owned()],
         with_tls: None,

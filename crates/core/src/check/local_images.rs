@@ -16,7 +16,10 @@ use crate::swarm::Service;
 fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
     use LookupError::{Denied, ImageId, NoCredentials, NotFound, Unreachable};
     let why = facts.image(&image.text).failed().filter(|_| image.digest.is_none());
-    why.filter(|why| matches!(why, NotFound | ImageId | Denied | NoCredentials | Unreachable(_)))
+    why.filter(|why| {
+        matches!(why, NotFound | ImageId | Unreachable(_))
+            || (matches!(why, Denied | NoCredentials) && image.host == "docker.io")
+    })
 }
 
 /// Returns the queries that show whether an image is local, including those that are answered.
@@ -55,11 +58,21 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     };
     is_local.then(|| {
         let cause = why.sentence(&case.image.host, "such image");
-        let message =
-            format!("{} is taken for a local image ({cause}){here}; {}", case.image.text, where_it_ran(case, service));
+        let nodes = nodes_by_text(world, case.group, service, &case.image.text);
+        let others: Vec<String> = nodes
+            .iter()
+            .filter(|node| is_here.is_none() || node.node != world.engine.host)
+            .map(|node| node.node.clone())
+            .collect();
+        let elsewhere = match others.as_slice() {
+            _ if nodes.iter().any(|node| node.ran) => format!("; {}", where_it_ran(case, service)),
+            [] => String::new(),
+            others => format!("; it is not known to be on {}", crate::name_list::join_names(others, 4)),
+        };
+        let message = format!("{} is taken for a local image ({cause}){here}{elsewhere}", case.image.text);
         let hint =
             "press `!` (`--unverified`) to go on without a registry: a node that lacks the image cannot start it";
-        FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message.trim_end_matches("; "), hint)
+        FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
     })
 }
 

@@ -17,6 +17,7 @@ pub mod rollback_without_registry;
 pub(crate) mod rollout_end;
 mod room;
 pub mod running_image_checks;
+pub(crate) mod signatures;
 mod tags;
 pub(crate) mod versions;
 
@@ -89,6 +90,7 @@ pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found.extend(tags::check(case));
     found.extend(versions::check(case));
     if case.by != ImageCheckReason::Back {
+        found.extend(signatures::check(case));
         found.extend(image_content::check(case));
         found.extend(failed_before(case));
         found.extend(failures::fails_elsewhere(case));
@@ -171,6 +173,7 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
         return wants;
     }
     wants.insert(FactQuery::Image(image.text.clone()));
+    wants.extend(facts.signature_query(image).map(FactQuery::Signature));
     if image.tag.is_some() && image.digest.is_some() {
         wants.insert(FactQuery::Image(image.without_digest().to_owned()));
     }
@@ -190,6 +193,8 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
 pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
     match want {
         FactQuery::Image(text) => facts.image(text).answered(),
+        FactQuery::Digest(text) => facts.head(text).answered(),
+        FactQuery::Signature(query) => facts.signature(query).answered(),
         FactQuery::ImageInfo(text) => facts.image_info(text).answered(),
         FactQuery::Packages(text) => facts.packages(text).answered(),
         FactQuery::Tags(text) => facts.tags(text).answered(),

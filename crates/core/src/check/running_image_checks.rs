@@ -156,7 +156,7 @@ pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQ
 
 /// Reports an image that runs by its tag only, without a digest.
 pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
-    image.digest.is_none().then(|| {
+    (image.digest.is_none() && !image.is_id()).then(|| {
         let message = format!("{} has no digest; the next restart may pull another image", image.text);
         FindingWithoutSubject::new(
             Severity::Info,

@@ -107,7 +107,9 @@ pub fn gone(running: &ImageRef, facts: &Facts, up: bool) -> Option<FindingWithou
         return None;
     }
     let what = running.digest.as_ref().map_or_else(|| running.short(true), |digest| format!("@{}", digest.short()));
-    let (verb, has) = if up { ("runs", "no longer has it") } else { ("should run", "does not have it") };
+    // An image without a digest may never have been pushed.
+    let has = if up && running.digest.is_some() { "no longer has it" } else { "does not have it" };
+    let verb = if up { "runs" } else { "should run" };
     let message = format!("{what} {verb}, but {} {has}", running.host);
     let hint = "it restarts only on nodes that have it cached: push it again, or change to an image that exists";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DigestGone, message, hint))

@@ -91,9 +91,19 @@ pub fn of_scope(
     world: &World,
     facts: &Facts,
 ) -> Option<PermanentFix> {
-    let mut restored = returned::restored(world, group);
-    restored.retain(|id, _| world.services.get(id).is_some_and(|service| scope.holds(service)));
-    FixInput { group, scope, doc, before: doc, units: &[], restored, world, facts }.fix()
+    FixInput::in_force((group, scope), doc, world, facts).fix()
+}
+
+/// Returns the services that a pin or a rollback has given an image, each with that image and its digest, if known.
+pub fn lasting_images<'a>(
+    of: (&'a GroupKey, &'a Scope),
+    doc: &'a PinDoc,
+    world: &'a World,
+    facts: &'a Facts,
+) -> Vec<(&'a Service, String)> {
+    let input = FixInput::in_force(of, doc, world, facts);
+    let kept = world.members(of.0).filter(|service| of.1.holds(service)).filter_map(|service| input.kept(service).ok());
+    kept.map(|one| (one.service, one.image.text)).collect()
 }
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
@@ -141,6 +151,17 @@ enum Omission {
 }
 
 impl<'a> FixInput<'a> {
+    fn in_force(
+        (group, scope): (&'a GroupKey, &'a Scope),
+        doc: &'a PinDoc,
+        world: &'a World,
+        facts: &'a Facts,
+    ) -> Self {
+        let mut restored = returned::restored(world, group);
+        restored.retain(|id, _| world.services.get(id).is_some_and(|service| scope.holds(service)));
+        Self { group, scope, doc, before: doc, units: &[], restored, world, facts }
+    }
+
     fn fix(&self) -> Option<PermanentFix> {
         let (mut kept, mut notes) = (Vec::new(), Vec::new());
         let mut out: Vec<(&'static str, Vec<String>)> = Vec::new();

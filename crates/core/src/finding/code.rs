@@ -456,6 +456,26 @@ codes! {
         "ghcr.io cannot be reached: connection refused; starts on host-2, where the image ran: likely still cached";
         "Press `!` in the plan, or use `--unverified`, to go on without the registry; `w` and `--ack` do not accept it.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
+    NotSigned = "not-signed", "error":
+        "A rule of `[[trust]]` covers the repository, and the digest has no signature that the rule accepts, or none could be read. An attestation is no signature. A rollback to what the service had needs none.";
+        "image \"ghcr.io/acme/api:2.9\" has no trusted signature: it has none";
+        "Sign the digest with `cosign sign`, or correct the rule.";
+        "Sigstore, cosign's signature and bundle specifications";
+    NotUpdated = "not-updated", "info; error if the registry fails":
+        "`--update` left something out, or could not tell what is newer.";
+        "8.4.6 is left out: it changes the data";
+        "Pin it yourself if you want it; `pinnace outdated` shows all levels.";
+        "the form of the tags, their build times, and the journal";
+    UndoesPin = "undoes-pin", "error":
+        "The stack file names another image than the pin that a service runs, so a deploy would replace it.";
+        "line 4 has app:1.0, and the pin is app:1.1";
+        "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
+        "observed with `docker stack deploy` 28";
+    BringsBack = "brings-back", "error":
+        "The stack file names an image that was rolled back in this service.";
+        "line 4 has app:1.2, which was rolled back";
+        "Name a build that works; `pinnace pins STACK --write FILE` writes what was restored.";
+        "the journal, and the engine's previous spec";
     NotChecked = "not-checked", "warning about what runs, else info":
         "A check could not be made, because the registry did not answer pinnace or did not describe the image.";
         "ghcr.io/acme/api:2.8 was not checked: ghcr.io accepts no more requests for now";

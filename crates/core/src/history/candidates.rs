@@ -409,10 +409,10 @@ impl RollbackCandidate {
             let is_named = name.is_empty() || crate::image::is_shown_as(image, name);
             return is_named && self.digest.as_ref().is_some_and(|digest| digest.begins_with(start));
         }
-        let read = ImageRef::parse(image).ok();
-        let tag = read.as_ref().and_then(|image| image.tag.as_deref());
         let digest = self.digest.as_ref().map(Digest::as_str);
-        same(image, text) || image.split('@').next() == Some(text) || tag == Some(text) || digest == Some(text)
+        let is_tagged = ImageRef::parse(image)
+            .is_ok_and(|it| it.tag.is_some() && [it.short(true), it.short(false)].iter().any(|short| short == text));
+        same(image, text) || image.split('@').next() == Some(text) || is_tagged || digest == Some(text)
     }
 }
 

@@ -113,6 +113,15 @@ impl<'a> InspectionInput<'a> {
     }
 
     /// Returns the base image from the pins, or else from the configuration.
+    /// Returns who signed the image, or why no signature counts; `None` without a rule of trust, and while that is asked.
+    fn signed(&self) -> Option<crate::registry::signature::Signed> {
+        match self.facts.signature(&self.facts.signature_query(self.image)?) {
+            Fact::Known { value, .. } => Some(value.clone()),
+            Fact::Failed { why, .. } => Some(Err(why.sentence(&self.image.host, "signatures"))),
+            Fact::Unknown | Fact::Pending => None,
+        }
+    }
+
     fn base_named(&self) -> Option<&'a str> {
         self.base.or_else(|| self.facts.base_of(self.image))
     }
@@ -139,6 +148,9 @@ impl<'a> InspectionInput<'a> {
             Ok(made) => {
                 let open = made.iter().filter(|made| made.about.is_err_and(|fact| !fact.answered()));
                 let mut wants: BTreeSet<FactQuery> = open.map(|made| by_digest(made.manifest)).collect();
+                let signature =
+                    self.facts.signature_query(self.image).filter(|query| !self.facts.signature(query).answered());
+                wants.extend(signature.map(FactQuery::Signature));
                 if let Ok(about) = self.shown() {
                     wants.extend(base_verdict(about, self.base_named(), self.facts).1);
                 }

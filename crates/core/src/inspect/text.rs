@@ -92,6 +92,10 @@ impl InspectionInput<'_> {
                 return lines;
             }
         }
+        lines.extend(self.signed().map(|signed| match signed {
+            Ok(signer) => toned(LineTone::Good, "signed by", signer),
+            Err(why) => toned(LineTone::Bad, "not signed", why),
+        }));
         if self.image.digest.is_none() {
             let verdict = constancy(self.image.tag_or_latest());
             let word = if verdict.floats() { "may move" } else { "is not expected to move" };

@@ -34,6 +34,9 @@ impl InspectionInput<'_> {
             layers: about.layers.clone(),
             config: about.config.clone(),
             base: base(self.base()),
+            signature: self
+                .signed()
+                .map(|signed| v1::InspectSignature { signer: signed.clone().ok(), why: signed.err() }),
             contract,
             files: self
                 .files

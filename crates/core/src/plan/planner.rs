@@ -382,6 +382,7 @@ impl<'a> Planner<'a> {
                 self.findings.extend(case.each(|service| data_step::check(&case, service)));
                 wants.extend(data_step::queries_beyond_tags(&case, service));
                 if !goes_back {
+                    wants.extend(facts.signature_query(&image).map(FactQuery::Signature));
                     wants.extend(check::versions::queries(&case, service));
                 }
             }

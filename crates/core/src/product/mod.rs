@@ -2,6 +2,7 @@
 //!
 //! All of it is inferred from names, so whatever rests on it is a guess.
 
+pub(crate) mod release_lines;
 mod table;
 
 use std::cmp::Ordering;

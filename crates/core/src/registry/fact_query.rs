@@ -12,6 +12,9 @@ use crate::time::Time;
 pub enum FactQuery {
     /// The image that a reference names.
     Image(String),
+    /// The digest alone that a reference names; no registry counts that as a pull.
+    Digest(String),
+    Signature(super::signature::SignatureQuery),
     /// The description of an image, by `repository@digest`.
     ImageInfo(String),
     /// The packages of an image, by `repository@digest`.
@@ -70,9 +73,11 @@ impl FactQuery {
     /// Returns the image or repository about which a registry is asked; `None` if no registry answers the query.
     pub(super) fn registry_reference(&self) -> Option<&str> {
         match self {
-            Self::Image(reference) | Self::ImageInfo(reference) | Self::Packages(reference) | Self::Tags(reference) => {
-                Some(reference)
-            }
+            Self::Image(reference)
+            | Self::Digest(reference)
+            | Self::ImageInfo(reference)
+            | Self::Packages(reference)
+            | Self::Tags(reference) => Some(reference),
             _ => None,
         }
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::signature::{SignatureQuery, Signed, TrustRule};
 use super::{Fact, FactQuery, FactSource, ImageInfo, LookupError, PackageList, RateLimit, ResolvedImage, Tags};
 use crate::change::{Comparison, ComparisonQuery};
 use crate::contract::{Contract, Contracts};
@@ -23,6 +24,8 @@ const PAUSE: Duration = Duration::from_secs(10);
 pub enum FactUpdate {
     /// The image that a reference names, according to its registry or else to the engine.
     Image(String, Fact<ResolvedImage>),
+    Digest(String, Fact<Digest>),
+    Signature(SignatureQuery, Fact<Signed>),
     /// The description of an image, by `repository@digest`.
     ImageInfo(String, Fact<Arc<ImageInfo>>),
     /// The packages of an image, by `repository@digest`.
@@ -47,6 +50,8 @@ impl FactUpdate {
     fn query(&self) -> FactQuery {
         match self {
             Self::Image(reference, _) => FactQuery::Image(reference.clone()),
+            Self::Digest(reference, _) => FactQuery::Digest(reference.clone()),
+            Self::Signature(query, _) => FactQuery::Signature(query.clone()),
             Self::ImageInfo(reference, _) => FactQuery::ImageInfo(reference.clone()),
             Self::Packages(reference, _) => FactQuery::Packages(reference.clone()),
             Self::Tags(repository, _) => FactQuery::Tags(repository.clone()),
@@ -64,6 +69,10 @@ impl FactUpdate {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
     images: BTreeMap<String, Fact<ResolvedImage>>,
+    heads: BTreeMap<String, Fact<Digest>>,
+    signatures: BTreeMap<SignatureQuery, Fact<Signed>>,
+    trust: Arc<[TrustRule]>,
+    tag_patterns: Arc<BTreeMap<String, String>>,
     abouts: BTreeMap<String, Fact<Arc<ImageInfo>>>,
     packages: BTreeMap<String, Fact<Arc<PackageList>>>,
     tags: BTreeMap<String, Fact<Arc<Tags>>>,
@@ -173,6 +182,36 @@ impl Facts {
         Self { control_plane: settings.cloned(), ..self }
     }
 
+    /// Returns the facts with what the configuration says about signatures and tags.
+    #[must_use]
+    pub fn with_rules(self, trust: &[TrustRule], tag_patterns: &BTreeMap<String, String>) -> Self {
+        Self { trust: trust.into(), tag_patterns: Arc::new(tag_patterns.clone()), ..self }
+    }
+
+    pub(crate) fn tag_pattern(&self, image: &ImageRef) -> Option<&str> {
+        self.tag_patterns.get(&image.canonical_repository()).map(String::as_str)
+    }
+
+    /// Returns the digest that a reference names, if it alone was asked for.
+    pub(crate) fn head(&self, reference: &str) -> &Fact<Digest> {
+        of(&self.heads, reference)
+    }
+
+    pub(crate) fn needs_signature(&self, image: &ImageRef) -> bool {
+        self.trust.iter().any(|rule| rule.covers(image))
+    }
+
+    /// Returns the query about an image's signature; `None` without a rule for it, and while its digest is not known.
+    pub(crate) fn signature_query(&self, image: &ImageRef) -> Option<SignatureQuery> {
+        let rules: Vec<TrustRule> = self.trust.iter().filter(|rule| rule.covers(image)).cloned().collect();
+        (!rules.is_empty())
+            .then(|| Some(SignatureQuery { image: image.by_digest(&self.digest(&image.text)?), rules }))?
+    }
+
+    pub(crate) fn signature(&self, query: &SignatureQuery) -> &Fact<Signed> {
+        self.signatures.get(query).unwrap_or(&Fact::Unknown)
+    }
+
     pub(crate) fn control_plane(&self) -> Option<&ControlPlaneSettings> {
         self.control_plane.as_ref()
     }
@@ -249,6 +288,8 @@ impl Facts {
         self.awaited.remove(&learned.query());
         match learned {
             FactUpdate::Image(reference, fact) => self.learn(&reference, fact),
+            FactUpdate::Digest(reference, fact) => drop(self.heads.insert(reference, fact)),
+            FactUpdate::Signature(query, fact) => drop(self.signatures.insert(query, fact)),
             FactUpdate::ImageInfo(reference, fact) => drop(self.abouts.insert(reference, fact)),
             FactUpdate::Packages(reference, fact) => drop(self.packages.insert(reference, fact)),
             FactUpdate::Tags(repository, fact) => drop(self.tags.insert(repository, fact)),
@@ -282,6 +323,8 @@ impl Facts {
         for want in &asked {
             match want.clone() {
                 FactQuery::Image(reference) => drop(self.images.insert(reference, Fact::Pending)),
+                FactQuery::Digest(reference) => drop(self.heads.insert(reference, Fact::Pending)),
+                FactQuery::Signature(query) => drop(self.signatures.insert(query, Fact::Pending)),
                 FactQuery::ImageInfo(reference) => drop(self.abouts.insert(reference, Fact::Pending)),
                 FactQuery::Packages(reference) => drop(self.packages.insert(reference, Fact::Pending)),
                 FactQuery::Tags(repository) => drop(self.tags.insert(repository, Fact::Pending)),
@@ -320,6 +363,8 @@ impl Facts {
         }
         match want {
             FactQuery::Image(reference) => unknown(&self.images, reference),
+            FactQuery::Digest(reference) => unknown(&self.heads, reference),
+            FactQuery::Signature(query) => !self.signatures.contains_key(query),
             FactQuery::ImageInfo(reference) => unknown(&self.abouts, reference),
             FactQuery::Packages(reference) => unknown(&self.packages, reference),
             FactQuery::Tags(repository) => unknown(&self.tags, repository),
@@ -361,6 +406,8 @@ impl Facts {
         self.awaited.remove(want);
         match want {
             FactQuery::Image(reference) => drop(self.images.remove(reference)),
+            FactQuery::Digest(reference) => drop(self.heads.remove(reference)),
+            FactQuery::Signature(query) => drop(self.signatures.remove(query)),
             FactQuery::ImageInfo(reference) => drop(self.abouts.remove(reference)),
             FactQuery::Packages(reference) => drop(self.packages.remove(reference)),
             FactQuery::Tags(repository) => drop(self.tags.remove(repository)),
@@ -388,6 +435,8 @@ impl Facts {
         self.abouts.retain(|_, fact| matches!(fact, Fact::Pending | Fact::Known { .. }));
         self.packages.retain(|_, fact| matches!(fact, Fact::Pending | Fact::Known { .. }));
         self.tags.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.heads.retain(|_, fact| matches!(fact, Fact::Pending));
+        self.signatures.retain(|_, fact| matches!(fact, Fact::Pending | Fact::Known { value: Ok(_), .. }));
         if !matches!(self.versions, Fact::Pending) {
             self.versions = Fact::Unknown;
         }

@@ -5,6 +5,7 @@ mod fact_query;
 mod facts;
 mod image_info;
 mod lookup_error;
+pub mod signature;
 pub mod tags;
 mod version_manifest;
 

@@ -9,6 +9,7 @@ mod control_plane;
 mod guards;
 mod manifest;
 pub mod source_text;
+mod trust;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -39,7 +40,7 @@ const PROBE_IMAGE: &str = "busybox:1.37";
 const LONGEST_SECONDS: u32 = 3600;
 
 /// The keys at the top level of the file.
-pub const KEYS: [&str; 17] = [
+pub const KEYS: [&str; 19] = [
     "theme",
     "keymap",
     "ascii",
@@ -57,6 +58,8 @@ pub const KEYS: [&str; 17] = [
     "accent",
     "guard",
     "control_plane",
+    "trust",
+    "tag_patterns",
 ];
 const CLUSTER_KEYS: [&str; 6] = ["name", "host", "context", "swarm", "read_only", "protected"];
 
@@ -99,6 +102,9 @@ pub struct Settings {
     /// The protection of clusters by their names.
     pub guards: Vec<ClusterGuard>,
     pub control_planes: Vec<ControlPlaneSettings>,
+    pub trust: Vec<crate::registry::signature::TrustRule>,
+    /// The patterns of versions in tags, by repository with its registry.
+    pub tag_patterns: BTreeMap<String, String>,
 }
 
 /// The journal: Docker configs in the swarm, or files on this machine.
@@ -186,6 +192,8 @@ impl Default for Settings {
             accents: Vec::new(),
             guards: Vec::new(),
             control_planes: Vec::new(),
+            trust: Vec::new(),
+            tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
         }
     }
@@ -272,8 +280,14 @@ impl Settings {
             "bases" => self.bases = bases(text, entry, &mut mistakes.other),
             "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other).unwrap_or_default(),
             "control_plane" => self.control_planes = control_plane::read(text, entry, &mut mistakes.other),
+            "trust" => self.trust = trust::read(text, entry, &mut mistakes.locking),
+            "tag_patterns" => self.tag_patterns = tag_patterns(text, entry, &mut mistakes.other),
             "guard" => self.guards = guards::read(text, entry, mistakes),
             "cluster" => self.clusters(text, entry, mistakes),
+            // It may be a rule of trust.
+            key if strsim::osa_distance(&key.to_lowercase(), "trust") <= 2 => {
+                mistakes.locking.push(unknown_key(text, entry, &KEYS))
+            }
             _ => return Err(unknown_key(text, entry, &KEYS)),
         }
         Ok(())
@@ -397,6 +411,29 @@ fn bases(
     bases
 }
 
+fn tag_patterns(
+    text: &SourceText<'_>,
+    entry: &TomlEntry<'_, '_>,
+    warnings: &mut Vec<ConfigWarning>,
+) -> BTreeMap<String, String> {
+    let DeValue::Table(table) = entry.value else {
+        warnings.push(entry.mistyped(text, "a table"));
+        return BTreeMap::new();
+    };
+    let pattern = |part: &TomlEntry<'_, '_>| {
+        let repository =
+            crate::image::ImageRef::parse(part.key).ok().filter(|it| it.tag.is_none() && it.digest.is_none());
+        let repository =
+            repository.ok_or_else(|| text.warning(&part.key_span, format!("`{}` is no repository", part.key), None))?;
+        let pattern = string(text, part)?;
+        let hint = || Some(r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'".to_owned());
+        crate::release::whole_tag(&pattern)
+            .map_err(|why| text.warning(&part.span, format!("the pattern cannot be used: {why}"), hint()))?;
+        Ok((repository.canonical_repository(), pattern))
+    };
+    in_order(table).iter().filter_map(|part| pattern(part).map_err(|warning| warnings.push(warning)).ok()).collect()
+}
+
 fn unknown_key(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, known: &[&'static str]) -> ConfigWarning {
     let message = format!("unknown key `{}`", entry.key);
     text.warning(&entry.key_span, message, did_you_mean(entry.key, known.iter().copied()))
@@ -496,6 +533,8 @@ mod tests {
             mouse: true,
             guards: Vec::new(),
             control_planes: Vec::new(),
+            trust: Vec::new(),
+            tag_patterns: BTreeMap::new(),
             probe_image: PROBE_IMAGE.to_owned(),
             accents: Vec::new(),
             manifest: VersionManifestSettings::default(),

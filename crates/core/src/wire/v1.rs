@@ -18,7 +18,7 @@ pub use crate::plan::{
     TaskImpact, UnknownKeys,
 };
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
-pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage};
+pub use inspect::{ImageInspectOutput, InspectBase, InspectContractResult, InspectPlatformImage, InspectSignature};
 pub use pending::{PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyOutput};
 pub use pending::{StatusCondition, WhyMissingTasks, WhyMovedTask, WhyNode};
 

@@ -142,10 +142,12 @@ impl RegistryHttpClient {
         let host = request.uri().authority().map_or_else(String::new, ToString::to_string);
         let mut request = request.clone().map(Full::new);
         // Within a tunnel, the registry would read it.
-        if let (RegistryTransport::Net(trust), Some("http")) = (&self.connector.dial, request.uri().scheme_str()) {
-            let login = trust.policy.proxies.to(request.uri()).ok().flatten().and_then(|proxy| proxy.login);
-            request.headers_mut().extend(login.map(|login| (http::header::PROXY_AUTHORIZATION, login)));
-        }
+        let proxy = match (&self.connector.dial, request.uri().scheme_str()) {
+            (RegistryTransport::Net(trust), Some("http")) => trust.policy.proxies.to(request.uri()).ok().flatten(),
+            _ => None,
+        };
+        let login = proxy.as_ref().and_then(|proxy| proxy.login.clone());
+        request.headers_mut().extend(login.map(|login| (http::header::PROXY_AUTHORIZATION, login)));
         let response = send(&self.client, None, request).await.map_err(|error| {
             let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
             match broken(&host, &error) {
@@ -158,6 +160,18 @@ impl RegistryHttpClient {
             }
         })?;
         let (head, body) = response.into_parts();
+        // Some proxies answer a wrong password with 401, as a registry would.
+        let realm =
+            head.headers.get(http::header::WWW_AUTHENTICATE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let is_its_refusal = head.status == StatusCode::UNAUTHORIZED
+            && realm.to_lowercase().contains("proxy")
+            && !head.headers.contains_key("docker-distribution-api-version");
+        if let Some(proxy) = proxy.filter(|_| is_its_refusal) {
+            return Err((
+                RegistryConnectError::Proxy(format!("the proxy {} refuses its login", proxy.name)).into(),
+                false,
+            ));
+        }
         super::lock(&self.versions).insert(host.clone(), head.version);
         Ok(StreamedResponse { status: head.status, headers: head.headers, body, host })
     }

@@ -98,6 +98,17 @@ impl RegistryClientInner {
         Ok(fact)
     }
 
+    /// Returns the digest that a reference names, by a HEAD if the registry answers that in full.
+    pub(super) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
+        let uri = self.uri(image, &format!("manifests/{}", image.wanted())).await?;
+        let head = self.ask(image, Method::HEAD, uri, &manifest_parser::accepted(), MOST).await?;
+        match (head.status, digest_header(&head)) {
+            (StatusCode::OK, Some(digest)) => Ok(digest),
+            (StatusCode::NOT_FOUND | StatusCode::TOO_MANY_REQUESTS, _) => Err(refusal(head.status, &head.body)),
+            _ => Ok(self.learn(image).await?.digest),
+        }
+    }
+
     async fn platform(
         &self,
         image: &ImageRef,
@@ -113,7 +124,7 @@ impl RegistryClientInner {
     }
 
     /// Sends a GET, and returns the answer of up to `most` bytes with the computed digest of its body.
-    async fn get(
+    pub(super) async fn get(
         &self,
         image: &ImageRef,
         path: &str,

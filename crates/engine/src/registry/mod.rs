@@ -4,6 +4,7 @@
 //! crate's client requests `/v2/` before each call, keeps the first credentials forever, and does not exchange
 //! refresh tokens.
 
+mod attachments;
 mod auth;
 mod connection_policy;
 mod decompress;
@@ -36,6 +37,7 @@ use std::time::Duration;
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
+pub(crate) use self::attachments::Attachment;
 pub use self::connection_policy::{ConnectionPolicy, RegistryLimits, RegistrySettings};
 pub(crate) use self::engine_fallback_resolver::EngineFallbackResolver;
 pub use self::error::RegistryConnectError;
@@ -138,6 +140,22 @@ impl RegistryClient {
     /// none; a failed request is an error, and can be retried.
     pub async fn look(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         self.mirrored(image, |image| self.look_at(image)).await
+    }
+
+    /// Returns the digest that a reference names, without a request that counts as a pull.
+    pub(crate) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
+        self.mirrored(image, |image| async move { self.0.take_turn(&image.host, self.0.digest(&image)).await }).await
+    }
+
+    /// Reads what may be signatures of a digest, from the first mirror that has any, else from the registry.
+    pub(crate) async fn attachments(&self, image: &ImageRef, digest: &Digest) -> attachments::Attachments {
+        for mirror in self.mirrors_of(image) {
+            let found = Box::pin(self.0.attachments(&mirror, digest)).await;
+            if !found.0.is_empty() {
+                return found;
+            }
+        }
+        Box::pin(self.0.attachments(image, digest)).await
     }
 
     /// Asks the mirrors of an image's registry as the engine does, one after another, and then the registry.

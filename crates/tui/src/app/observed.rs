@@ -102,6 +102,8 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Engine(..)
         | FactUpdate::Versions(_)
         | FactUpdate::Exists(..)
+        | FactUpdate::Digest(..)
+        | FactUpdate::Signature(..)
         | FactUpdate::Comparison(..)
         | FactUpdate::Database(..)
         | FactUpdate::Login(..) => None,

@@ -19,6 +19,7 @@ use crate::screens::history::{self, HistoryState};
 use crate::screens::image_details::{self, ImageState};
 use crate::screens::logs::{self, LogsState};
 use crate::screens::node::{self, NodeScreenState};
+use crate::screens::outdated::{self, OutdatedState};
 use crate::screens::pins::{self, PinsState};
 use crate::screens::plan::{self, PlanState};
 use crate::screens::service::{self, ServiceState};
@@ -36,6 +37,7 @@ pub enum OpenScreen {
     Change(ChangeScreenState),
     Candidates(Box<CandidatesState>),
     Image(Box<ImageState>),
+    Outdated(Box<OutdatedState>),
 }
 
 impl OpenScreen {
@@ -50,6 +52,7 @@ impl OpenScreen {
             Self::Change(screen) => screen,
             Self::Candidates(screen) => &**screen,
             Self::Image(screen) => &**screen,
+            Self::Outdated(screen) => &**screen,
         }
     }
 
@@ -64,6 +67,7 @@ impl OpenScreen {
             Self::Change(screen) => screen,
             Self::Candidates(screen) => &mut **screen,
             Self::Image(screen) => &mut **screen,
+            Self::Outdated(screen) => &mut **screen,
         }
     }
 }
@@ -79,6 +83,7 @@ const fn own(context: KeyContext) -> &'static [Action] {
         KeyContext::Change => change::ACTIONS,
         KeyContext::History => history::ACTIONS,
         KeyContext::Candidates => candidates::ACTIONS,
+        KeyContext::Outdated => outdated::ACTIONS,
         KeyContext::Logs => logs::ACTIONS,
         KeyContext::Image => image_details::ACTIONS,
         KeyContext::Messages
@@ -129,6 +134,7 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
             let Some(service) = one.world.services.get(&service) else { return };
             OpenScreen::Candidates(Box::new(CandidatesState::new(cluster, one, GroupKey::of(service), service)))
         }
+        Destination::Outdated(cluster) => OpenScreen::Outdated(Box::new(OutdatedState::new(model, cluster))),
         Destination::Image(image) => {
             let selection = state.selection();
             let (cluster, rules) = (selection.cluster, selection.rules(&state.model.clusters[selection.cluster].world));

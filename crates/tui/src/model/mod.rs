@@ -96,6 +96,7 @@ impl Model {
                 .facts
                 .with_contracts(&config.contracts)
                 .with_bases(&config.settings.bases)
+                .with_rules(&config.settings.trust, &config.settings.tag_patterns)
                 .with_control_plane(config.settings.control_plane(&one.name)),
             world: one.world.with_stuck_time(config.settings.stuck()),
             ..one

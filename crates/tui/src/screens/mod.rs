@@ -11,6 +11,7 @@ pub(crate) mod history;
 pub mod image_details;
 pub mod logs;
 pub(crate) mod node;
+pub(crate) mod outdated;
 pub mod pins;
 pub mod plan;
 pub mod service;
@@ -225,6 +226,8 @@ pub enum Destination {
         cluster: ClusterId,
         service: ServiceId,
     },
+    /// What is outdated in a cluster.
+    Outdated(ClusterId),
     /// The details of the selected image.
     Image(ImageRef),
 }
@@ -318,6 +321,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
         Action::Candidates => commands::open_candidates(selection),
         Action::Inspect => Ok(Intent::Open(Destination::Image(selection.image_ref()?))),
         Action::History => Ok(Intent::history(model.active, HistoryScope::All)),
+        Action::Outdated => Ok(Intent::Open(Destination::Outdated(selection.cluster))),
         Action::Timeline => Ok(Intent::history(model.active, HistoryScope::Everything)),
         Action::CopyFix => permanent_fix::check(model, selection).map(|()| Intent::Console(action)),
         _ if EVERYWHERE.contains(&action) => Ok(Intent::Console(action)),

@@ -262,6 +262,8 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         FactQuery::Packages(_)
         | FactQuery::Secret { .. }
         | FactQuery::Local(_)
+        | FactQuery::Digest(_)
+        | FactQuery::Signature(_)
         | FactQuery::Comparison(_)
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)

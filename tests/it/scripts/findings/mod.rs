@@ -283,6 +283,10 @@ fn no_finding_is_left_out() {
         Code::ControlPlaneRestarts,
         Code::NotChecked,
         Code::StoredLogin,
+        Code::NotSigned,
+        Code::NotUpdated,
+        Code::UndoesPin,
+        Code::BringsBack,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

@@ -5,6 +5,7 @@ mod databases;
 mod other_edits;
 mod permanent;
 mod plan_options;
+mod refresh;
 mod rollback_parts;
 mod saved_plans;
 mod stale_plans;

@@ -185,6 +185,7 @@ const SCREENS: &[(&str, KeyContext)] = &[
     ("h", KeyContext::Change),
     ("h", KeyContext::History),
     ("B", KeyContext::Candidates),
+    ("u", KeyContext::Outdated),
     ("l", KeyContext::Logs),
     ("i", KeyContext::Image),
 ];

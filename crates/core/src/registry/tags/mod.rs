@@ -1,7 +1,7 @@
 //! The tags of a repository as candidates, in the order in which an operator would choose.
 //!
 //! The version manifest's image for the requested version comes first, then its newer images of the same
-//! major; then the family of the running image, newest version first; then all other tags, family by
+//! major; then the tags of the running variant and precision, and the rest of its family, newest first; then all other tags, family by
 //! family. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
 //! move if it has one.
 
@@ -12,6 +12,7 @@ use crate::fuzzy::Fuzzy;
 use crate::image::{Digest, ImageRef};
 use crate::image_tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
 use crate::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
+use crate::release::{Place, Release, Shape};
 use crate::time::Time;
 
 /// The input for a list of candidates.
@@ -325,11 +326,13 @@ fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInpu
 struct RunningTagFamily {
     family: String,
     major: Option<u64>,
+    release: Option<(Release, Shape)>,
 }
 
 impl RunningTagFamily {
     pub fn of(tag: &str) -> Self {
-        Self { family: family(tag), major: major(tag) }
+        let release = Release::parse(tag).map(|release| (release.clone(), release.shape().0));
+        Self { family: family(tag), major: major(tag), release }
     }
 }
 
@@ -342,6 +345,8 @@ fn major(tag: &str) -> Option<u64> {
 enum TagRank<'a> {
     /// A proposal of the version manifest, by its position there.
     Proposed(usize),
+    /// A tag of the variant and precision that runs, newest first; a release candidate is older than its release.
+    Alike(Reverse<Place>, Reverse<NaturalOrder<'a>>),
     /// A tag of the family that runs, newest first.
     Related(Reverse<NaturalOrder<'a>>),
     /// A tag with a version: the major that runs first, then by major (descending), family and tag (descending).
@@ -360,6 +365,13 @@ impl<'a> TagRank<'a> {
     /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
     pub fn of(tag: &'a str, running: Option<&RunningTagFamily>, has_dates: bool) -> Self {
         let (family, natural) = (family(tag), Reverse(NaturalOrder(tag)));
+        if let Some((release, shape)) = running.and_then(|running| running.release.as_ref())
+            && let Some((its, place)) =
+                Release::parse(tag).filter(|its| its.is_comparable(release)).map(|its| its.shape())
+            && its == *shape
+        {
+            return Self::Alike(Reverse(place), natural);
+        }
         match TagScheme::of(tag) {
             Some(TagScheme::Date | TagScheme::ShortDate) => return Self::Dated(natural),
             Some(TagScheme::VersionOrDate) if has_dates => return Self::Dated(natural),

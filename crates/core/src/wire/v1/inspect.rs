@@ -39,6 +39,16 @@ pub struct ImageInspectOutput {
     /// The paths in its layers; absent unless `--files` was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<Vec<FileEntry>>,
+    /// Only if a rule of trust covers the image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<InspectSignature>,
+}
+
+/// Who signed an image, or why no signature counts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InspectSignature {
+    pub signer: Option<String>,
+    pub why: Option<String>,
 }
 
 /// One platform's image in [`ImageInspectOutput`].

@@ -229,6 +229,11 @@ impl ChangeRun {
         if is_answered || (rule.is_blind && !is_touched) || self.is_beyond_harm(turn, rule) {
             return Clearance::Clear;
         }
+        // The only member has no order to keep, and the plan has said that writes stop.
+        if rule.cluster.len() == 1 {
+            self.answered.push(question);
+            return Clearance::Clear;
+        }
         self.stop_for(turn.at, &format!("Patroni cannot be reached ({why}): {question}"));
         Clearance::Later
     }

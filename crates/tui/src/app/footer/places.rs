@@ -30,7 +30,7 @@ const OF_ALL_ROWS: [Action; 8] = [
 ];
 
 /// The keys that depend on the row, beside them.
-const OF_THE_ROW: [Action; 12] = [
+const OF_THE_ROW: [Action; 13] = [
     Action::Rollback,
     Action::Candidates,
     Action::Why,
@@ -40,6 +40,7 @@ const OF_THE_ROW: [Action; 12] = [
     Action::ToPin,
     Action::AcceptDrift,
     Action::Login,
+    Action::Outdated,
     Action::ScaleUp,
     Action::ClearFilter,
     Action::FlatList,

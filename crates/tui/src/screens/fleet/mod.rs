@@ -200,6 +200,7 @@ impl FleetState {
 
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[
+    Action::Outdated,
     Action::Open,
     Action::Filter,
     Action::ClearFilter,

@@ -171,7 +171,11 @@ impl Planner<'_> {
             CredentialOrigin::Stored if mine && self.kind != PlanKind::Rollback => {
                 Some(format!("credentials: any that the service has; yours for {to} can be sent instead"))
             }
-            CredentialOrigin::Stored if moves && self.kind != PlanKind::Rollback => {
+            CredentialOrigin::Stored
+                if moves
+                    && self.kind != PlanKind::Rollback
+                    && self.facts.image(target).failed() != Some(&crate::registry::LookupError::ImageId) =>
+            {
                 Some(format!("credentials: none known for {to}, neither here nor in the service"))
             }
             CredentialOrigin::Stored => None,
@@ -218,7 +222,11 @@ impl Planner<'_> {
                 member_of(service)
             );
         }
-        let by_tag = if digest_of(from).is_none() { ", tag only: it may be another image then" } else { "" };
+        let by_tag = if digest_of(from).is_none() && !ImageRef::parse(from).is_ok_and(|from| from.is_id()) {
+            ", tag only: it may be another image then"
+        } else {
+            ""
+        };
         format!("if it fails, pinnace rolls back to {name}{by_tag}")
     }
 

@@ -26,6 +26,24 @@ fn not_known_to_run(case: &ImageCheckInput<'_>) -> Finding {
         .hint("choose an image that ran (`B`), or make sure of this one: `h` shows the history, `l` the logs")
 }
 
+/// Says that a failing service was deployed again with a tag that may name another build now.
+fn built_again(service: &Service) -> Option<Finding> {
+    let image = ImageRef::parse(service.image()).ok().filter(|image| image.digest.is_none() && !image.is_id())?;
+    service
+        .previous
+        .as_ref()
+        .filter(|previous| previous.image == image.text && previous.force_count() != service.places.force_count())?;
+    let message = format!(
+        "it was deployed again by the tag {}: if that was built again, the swarm has no name for the earlier build",
+        image.short(true)
+    );
+    let hint = format!(
+        "find its id with `docker images --filter dangling=true` on its node, then `pinnace apply {} --pin ID --unverified`",
+        service.name
+    );
+    Some(Finding::new(Severity::Info, Code::RunsByTag, member_of(service), message).hint(hint))
+}
+
 /// Says which parts a rollback leaves as they are.
 fn stays(parts: &StepParts) -> Option<String> {
     Some(parts.describe(false)).filter(|words| !words.is_empty()).map(|words| format!("stays as it is now: {words}"))
@@ -66,6 +84,8 @@ impl Planner<'_> {
                 self.findings.iter().any(|finding| finding.is(Code::NoWayBack) && finding.severity == Severity::Error);
             let left = world.members(self.group).filter(is_left).filter(|_| !is_said);
             self.findings.extend(left.filter_map(|service| other_edit(world, service, None)));
+            let left = world.members(self.group).filter(is_left);
+            self.findings.extend(left.filter(|service| world.state(&service.id).is_trouble()).filter_map(built_again));
             if let ([service], []) = (self.in_scope(scope).as_slice(), ways.as_slice()) {
                 self.offer_parts(scope, service);
             }
@@ -207,6 +227,8 @@ impl Planner<'_> {
         let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image, by };
         let mut found = check::about_image(&case);
         if way.source != CandidateSource::Registry {
+            // What the service had stays within reach, also if it is older than the rules of trust.
+            found.retain(|finding| !finding.is(Code::NotSigned));
             found.extend(unknown.then(|| not_known_to_run(&case)));
             found.extend(check::failed_before(&case).into_iter().filter(|_| !has_run));
             // A tag that was chosen from the registry's list is nobody's claim.

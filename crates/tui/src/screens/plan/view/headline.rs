@@ -275,6 +275,7 @@ fn waits(screen: &PlanState) -> String {
         Some(FactQuery::Tasks(_)) => "past tasks",
         Some(FactQuery::Record(_)) => "an earlier change",
         Some(FactQuery::ImageInfo(_)) => "the versions in the images",
+        Some(FactQuery::Signature(_)) => "signatures",
         Some(FactQuery::Secret { .. }) => "secrets and configs",
         Some(FactQuery::Local(_) | FactQuery::Public(_)) => "what the engine says of the image",
         _ => "the journal",

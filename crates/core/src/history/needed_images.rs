@@ -1,0 +1,52 @@
+//! The images that a clean-up must spare: those that run, and those that a rollback may need.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use super::candidates::{ImageRunOutcome, earlier, queries};
+use super::service_steps::CandidateSource;
+use crate::image::ImageRef;
+use crate::registry::{FactQuery, Facts};
+use crate::swarm::{GroupKey, Service, TaskState};
+use crate::world::World;
+
+/// An image, and who needs it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct NeededImage {
+    /// Set if a service or a task has it now.
+    pub runs: bool,
+    pub services: BTreeSet<String>,
+    /// The tags under which services had it.
+    pub tags: BTreeSet<String>,
+}
+
+/// Returns the queries to the swarm that [`needed_images`] needs.
+pub fn needed_image_queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
+    let nothing = Facts::default();
+    let all = services.iter().flat_map(|service| queries(world, &GroupKey::of(service), service, &nothing));
+    all.filter(FactQuery::is_for_cluster).collect()
+}
+
+/// Returns the images by `repository@digest`, or by their text if no digest is known. Of the earlier ones, only those are left out
+/// that never worked.
+pub fn needed_images(world: &World, services: &[&Service]) -> BTreeMap<String, NeededImage> {
+    let mut all: BTreeMap<String, NeededImage> = BTreeMap::new();
+    for service in services {
+        let had = earlier(world, &GroupKey::of(service), service, &Facts::default(), world.heard.unwrap_or_default());
+        let had =
+            had.iter().filter(|one| one.source != CandidateSource::Registry && one.fared != ImageRunOutcome::Failed);
+        let tasks = world.tasks(&service.id).iter().filter(|task| task.state == TaskState::Running);
+        let now = tasks.map(|task| task.image.as_str()).chain([service.image()]).map(|image| (image, true));
+        // Docker's own rollback goes to the previous spec, however that fared.
+        let before = had.map(|one| &one.places).chain(&service.previous).map(|places| (places.image.as_str(), false));
+        for (image, runs) in now.chain(before).filter_map(|(text, runs)| Some((ImageRef::parse(text).ok()?, runs))) {
+            let name = image.digest.as_ref().map_or_else(|| image.text.clone(), |digest| image.by_digest(digest));
+            let needed = all.entry(name).or_default();
+            needed.runs |= runs;
+            needed.services.insert(service.name.clone());
+            needed.tags.extend(image.tag);
+        }
+    }
+    all
+}

@@ -1,0 +1,84 @@
+//! The view of what is outdated; the update that a plan would take is in brackets.
+//!
+//! ```text
+//!  of 28 services: 2 can be updated, 26 with nothing to offer
+//!     SERVICE    RUNS       TAG      PATCH     MINOR    MAJOR
+//!   + shop_api   1.6.0       moved  [1.6.2]    1.7.0    2.0.0
+//! ```
+
+use pinnace_core::image::ImageRef;
+use pinnace_core::sanitize::clean;
+use pinnace_core::updates::{Level, Outdated};
+use ratatui::Frame;
+use ratatui::layout::Rect;
+
+use super::OutdatedState;
+use crate::config::{StyleRole, Theme};
+use crate::layout;
+use crate::model::Model;
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
+use crate::wrap::{middle, width, wrapped};
+
+const HEADINGS: [&str; 6] = ["SERVICE", "RUNS", " TAG", " PATCH", " MINOR", " MAJOR"];
+
+pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &OutdatedState) {
+    let (parts, room) = (layout::earlier(area), usize::from(area.width).saturating_sub(1));
+    draw(frame, parts.summary, 0, &plain_line(theme, room, 1, StyleRole::Text, &screen.summary));
+    let page = usize::from(parts.list.height);
+    let top = screen.first_shown(page);
+    let shown: Vec<_> = screen.rows.iter().skip(top).take(page).map(|row| (row, cells(screen, row))).collect();
+    let widths = widths(shown.iter().map(|(_, cells)| cells.as_slice()), room.saturating_sub(3));
+    let line = |mark: &str, cells: &[(StyleRole, String)]| {
+        let mut pen = LineBuilder::new(theme, room);
+        pen.gap(1).column(StyleRole::Accent, mark, 2);
+        for ((role, text), cells) in cells.iter().zip(widths) {
+            pen.column(*role, &middle(text, cells.saturating_sub(1)), cells);
+        }
+        pen
+    };
+    if !shown.is_empty() {
+        draw(frame, parts.summary, 1, &line("", &HEADINGS.map(|name| (StyleRole::Dim, name.to_owned()))).line());
+    }
+    for (nth, (row, cells)) in shown.iter().enumerate() {
+        let mark = if screen.marks.contains(&row.service) { "+" } else { "" };
+        let mut pen = line(mark, if row.offers.is_empty() { &cells[..2] } else { cells });
+        if row.offers.is_empty() {
+            pen.gap(1).put(StyleRole::Dim, &clean(&row.remarks().join("; ")));
+        }
+        draw(frame, parts.list, nth, &pen.line());
+        if top + nth == screen.at() {
+            select(frame, parts.list, nth, 1, theme, true);
+        }
+    }
+    for (nth, text) in screen.about(model.now).iter().flat_map(|text| wrapped(text, room.saturating_sub(2))).enumerate()
+    {
+        draw(frame, parts.strip, nth + 1, &plain_line(theme, room, 1, StyleRole::Text, &text));
+    }
+}
+
+fn cells(screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRole, String)> {
+    let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(false));
+    let offers = Level::ALL.map(|level| {
+        let Some(offer) = row.offer(level) else { return (StyleRole::Dim, String::new()) };
+        let is_chosen = screen.chosen(row) == Some(offer);
+        let role = match (offer.changes_data, is_chosen) {
+            (true, _) => StyleRole::Warning,
+            (_, true) => StyleRole::Added,
+            _ => StyleRole::Text,
+        };
+        (role, if is_chosen { format!("[{}]", clean(offer.word())) } else { format!(" {}", clean(offer.word())) })
+    });
+    [(StyleRole::Text, clean(&row.name)), (StyleRole::Dim, clean(&runs))].into_iter().chain(offers).collect()
+}
+
+/// Gives each column what it needs, and takes from the widest until all fit.
+fn widths<'a>(rows: impl Iterator<Item = &'a [(StyleRole, String)]>, room: usize) -> [usize; 6] {
+    let mut widths = HEADINGS.map(|name| width(name) + 2);
+    for cells in rows {
+        widths.iter_mut().zip(cells).for_each(|(most, (_, text))| *most = (*most).max(width(text) + 2));
+    }
+    for _ in room..widths.iter().sum() {
+        widths.iter_mut().max().into_iter().for_each(|widest| *widest -= 1);
+    }
+    widths
+}

@@ -1,0 +1,126 @@
+//! `pinnace pins --write` and `pinnace check --stack-file`: a stack's file beside its pins.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use pinnace_core::finding::Code;
+use pinnace_core::history::RolledBack;
+use pinnace_core::plan::{Goal, Scope};
+use pinnace_core::sanitize::clean;
+use pinnace_core::saved_text::decode_exactly;
+use pinnace_core::selector::{self, NameMatchError};
+use pinnace_core::stack_file::{self, Variables};
+use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
+use pinnace_core::world::World;
+use pinnace_core::{export, pins, updates};
+use pinnace_engine::private_files::rewrite;
+use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
+
+use super::check::{findings, report};
+use super::pin_edit::EditedPinDoc;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::live::returned;
+use crate::cli::out::counted;
+use crate::cli::{Exit, Failure, usage};
+
+fn variables() -> Variables {
+    std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
+        .collect()
+}
+
+fn unusable(file: &Path, why: impl std::fmt::Display) -> Failure {
+    usage(format!("{}: {why}", name_of(file)), "name the file that `docker stack deploy` gets, with the same variables")
+}
+
+fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
+    let (group, scope) = selector::target(world, name)?;
+    if group.kind != GroupKind::Stack {
+        return Err(usage(
+            format!("{group} is no stack, so it has no stack file"),
+            "`pinnace pins GROUP --permanent` says what makes its pins last",
+        ));
+    }
+    Ok((group, scope))
+}
+
+/// Writes the images of pins and rollbacks into a stack file; exit code 1 if the operator has to set some.
+pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    let (group, scope) = stack(&world, name)?;
+    let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
+    returned::read(&session, &mut world, Some(&group)).await?;
+    session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
+    let images = export::lasting_images((&group, &scope), &doc, &world, &facts).into_iter();
+    let images: BTreeMap<String, String> = images.map(|(service, image)| (member_of(service), image)).collect();
+    let bytes = read_file(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
+    let (text, encoding) = decode_exactly(bytes).map_err(|why| unusable(file, why))?;
+    let written = stack_file::write(&text, &images, &variables()).map_err(|why| unusable(file, why))?;
+    let (out, is_filter) = (&session.out, is_standard_stream(file));
+    if !is_filter && !written.changed.is_empty() {
+        let failed = |why| {
+            usage(format!("cannot write {}: {why}; it is as it was", file.display()), "make it and its folder writable")
+        };
+        rewrite(file, &encoding.encode(&written.text)).map_err(failed)?;
+    }
+    let say = |line: &str| if is_filter { out.note(&clean(line)) } else { out.line(&clean(line)) };
+    if is_filter {
+        out.line(written.text.strip_suffix('\n').unwrap_or(&written.text));
+    }
+    if json && !is_filter {
+        out.json(&written);
+    } else {
+        for line in &written.changed {
+            [format!("{}:{}", name_of(file), line.line), format!("-{}", line.before), format!("+{}", line.after)]
+                .iter()
+                .for_each(|line| say(line));
+        }
+        written.left.iter().for_each(|left| say(&format!("{}: not written: {}", left.service, left.todo)));
+        if written.changed.is_empty() && written.left.is_empty() {
+            say(if images.is_empty() {
+                "nothing to write: no pin is in force, and nothing was rolled back"
+            } else {
+                "nothing to write: the file has these images"
+            });
+        }
+    }
+    Ok(if written.left.is_empty() { Exit::Done } else { Exit::Trouble })
+}
+
+/// Checks the images of a stack file before its deploy; an error is exit code 1.
+pub async fn check(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    let (group, scope) = match selector::target(&world, name) {
+        Err(NameMatchError::Unknown { .. }) => {
+            let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
+            session
+                .out
+                .note(&clean(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy")));
+            (GroupKey { kind: GroupKind::Stack, name }, Scope::Group)
+        }
+        _ => stack(&world, name)?,
+    };
+    let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
+    let mut images = stack_file::images(&group.name, &text, &variables()).map_err(|why| unusable(file, why))?;
+    images.retain(|one| {
+        scope == Scope::Group
+            || world.members(&group).any(|service| service.name == one.service && scope.holds(service))
+    });
+    let (in_force, mut facts) = (session.pins_in_force(&mut world, &group).await?, session.facts());
+    session.cluster.learn(&RolledBack::queries(&world, &group), &mut world, &mut facts).await?;
+    session.cluster.learn_all(&mut facts, |facts| stack_file::queries(&images, facts)).await;
+    let mut found = stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts);
+    // Docker takes `latest` for an image without a tag.
+    let texts: Vec<String> = images.iter().map(|one| one.image.with_tag()).collect();
+    let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
+    if let Goal::Pins { text, set, .. } = updates::pinning(&world, &group, &in_force, as_pins) {
+        let edited = EditedPinDoc { text, set, remarks: Vec::new() };
+        let all = findings(&session, &mut world, &mut facts, &group, edited).await?.into_iter();
+        let is_meant =
+            |services: &[String]| services.is_empty() || images.iter().any(|one| services.contains(&one.service));
+        found.extend(all.filter(|one| !one.is(Code::WillBeOverwritten) && is_meant(&one.services)));
+    }
+    Ok(report(&session.out, &group, &counted(images.len(), "image"), found, json))
+}

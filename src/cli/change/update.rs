@@ -1,0 +1,73 @@
+//! `--update`: the plan that takes the newest safe image of each service.
+
+use pinnace_core::finding::{Code, Finding, Severity};
+use pinnace_core::plan::Scope;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::updates::{self, Level, Outdated};
+use pinnace_core::world::World;
+
+use super::planning::PlanWithInput;
+use crate::cli::Failure;
+use crate::cli::args::{PlanArgs, UpdateLevel};
+use crate::cli::connect::session::Session;
+use crate::cli::images::outdated::survey;
+
+/// Plans the updates up to a level. What was left out is among the findings.
+pub(super) async fn plan(
+    session: &Session,
+    world: &mut World,
+    (group, scope): (&GroupKey, &Scope),
+    level: UpdateLevel,
+    ways: &PlanArgs,
+) -> Result<PlanWithInput, Failure> {
+    let level = match level {
+        UpdateLevel::Digest => Level::Digest,
+        UpdateLevel::Patch => Level::Patch,
+        UpdateLevel::Minor => Level::Minor,
+    };
+    let mut rows = survey(session, world, Some((group, scope)), |row| row.best(level).map(|offer| vec![offer])).await?;
+    let in_force = session.pins_in_force(world, group).await?;
+    let mut remarks: Vec<Finding> = rows.iter().flat_map(|row| remarks(row, level)).collect();
+    loop {
+        let images = rows.iter().filter_map(|row| Some((row.name.as_str(), row.best(level)?.image.as_str())));
+        let goal = updates::pinning(world, group, &in_force, images);
+        let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
+        // A moved tag, or one without a version, shows only in the image that it changes the data.
+        let risks: Vec<&Finding> = drawn
+            .draft
+            .plan
+            .findings
+            .iter()
+            .filter(|one| one.is(Code::MajorJump) || one.is(Code::FamilyChange))
+            .collect();
+        let before = remarks.len();
+        for row in &mut rows {
+            let risk = risks.iter().find(|risk| risk.services.contains(&row.name));
+            let Some((risk, offer)) = risk.zip(row.best(level).cloned()) else { continue };
+            remarks.push(left_out(row, format!("{} is left out: {}", offer.tag, risk.message)));
+            row.offers.retain(|other| *other != offer);
+        }
+        if remarks.len() == before {
+            for nothing in drawn.draft.plan.findings.iter_mut().filter(|finding| finding.is(Code::NothingToDo)) {
+                nothing.message = format!("nothing to do: no service has a safe update of the level {}", level.label());
+            }
+            drawn.draft.plan.findings.append(&mut remarks);
+            return Ok(drawn);
+        }
+    }
+}
+
+fn left_out(row: &Outdated, message: String) -> Finding {
+    Finding::new(Severity::Info, Code::NotUpdated, row.name.clone(), message)
+}
+
+fn remarks(row: &Outdated, level: Level) -> Vec<Finding> {
+    let risky = row.offers.iter().filter(|offer| offer.level <= level && offer.changes_data);
+    let risky = risky.map(|offer| format!("{} is left out: it changes the data", offer.tag));
+    let unknown =
+        row.unknown.iter().filter(|_| level > Level::Digest).map(|why| format!("newer tags are not known: {why}"));
+    // For cron, a registry that does not answer must not look like one with nothing new.
+    let severity = if row.has_failed { Severity::Error } else { Severity::Info };
+    let all = risky.chain(unknown).chain(row.notes.iter().cloned());
+    all.map(|message| Finding { severity, ..left_out(row, message) }.on([row.name.clone()])).collect()
+}

@@ -1,0 +1,73 @@
+//! `pinnace keep`: the images that a clean-up of nodes or of a registry must spare.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use pinnace_core::history::{NeededImage, needed_image_queries, needed_images};
+use pinnace_core::image::ImageRef;
+use pinnace_core::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::sanitize::clean;
+use pinnace_core::selector;
+use serde_json::json;
+
+use super::outdated::services;
+use crate::cli::args::SurveyArgs;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+
+/// Prints one image on each line; exit code 1 if the images of an index may be missing.
+pub async fn run(stage: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
+    let (only, mut facts) = (only.as_ref().map(|(group, scope)| (group, scope)), Facts::default());
+    session.cluster.learn(&needed_image_queries(&world, &services(&world, only)), &mut world, &mut facts).await?;
+    let mut all = needed_images(&world, &services(&world, only));
+    let gaps = add_parts(&session, &mut all, asked.details).await;
+    if asked.json {
+        let image = |(image, one): (&String, &NeededImage)| json!({ "image": image, "runs": one.runs, "services": one.services, "tags": one.tags });
+        session
+            .out
+            .json(&json!({ "images": all.iter().map(image).collect::<Vec<_>>(), "is_complete": gaps.is_empty() }));
+    } else {
+        all.keys().for_each(|image| session.out.line(&clean(image)));
+    }
+    gaps.iter().for_each(|gap| {
+        session.out.note(&clean(&format!("warning: the images that an index lists may be missing: {gap}")))
+    });
+    Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
+}
+
+/// Adds what each index lists, since it is of no use without that; returns why some are not known.
+async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, at_any_cost: bool) -> BTreeSet<String> {
+    let images: Vec<ImageRef> =
+        all.keys().filter_map(|text| ImageRef::parse(text).ok()).filter(|image| image.digest.is_some()).collect();
+    let mut facts = Facts::default();
+    // The answer about one image says whether its registry counts pulls.
+    let first: BTreeMap<&str, &ImageRef> = images.iter().map(|image| (image.host.as_str(), image)).collect();
+    for asked in [first.into_values().collect(), images.iter().collect::<Vec<_>>()] {
+        let open = |facts: &Facts| {
+            let open = asked.iter().filter(|image| {
+                !facts.image(&image.text).answered() && (at_any_cost || !facts.counts_pulls(&image.text))
+            });
+            open.map(|image| FactQuery::Image(image.text.clone())).collect()
+        };
+        session.cluster.learn_all(&mut facts, open).await;
+    }
+    let mut gaps = BTreeSet::new();
+    for image in &images {
+        let (fact, owner) = (facts.image(&image.text), all.get(&image.text).cloned().unwrap_or_default());
+        for part in fact.known().iter().flat_map(|index| &index.children) {
+            let needed = all.entry(image.by_digest(part)).or_default();
+            needed.runs |= owner.runs;
+            needed.services.extend(owner.services.iter().cloned());
+        }
+        gaps.extend(
+            fact.failed()
+                .filter(|why| **why != LookupError::NotFound)
+                .map(|why| why.sentence(&image.host, "such image")),
+        );
+        gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks all the same", image.host)));
+    }
+    gaps
+}

@@ -1,0 +1,123 @@
+//! `pinnace outdated`: which services have a newer build or version.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use pinnace_core::history::RolledBack;
+use pinnace_core::image::ImageRef;
+use pinnace_core::plan::Scope;
+use pinnace_core::registry::Facts;
+use pinnace_core::sanitize::quoted;
+use pinnace_core::selector;
+use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::time::{Time, age};
+use pinnace_core::updates::{self, Level, Offer, Outdated, Survey};
+use pinnace_core::world::World;
+use serde_json::{Value, json};
+
+use crate::cli::args::SurveyArgs;
+use crate::cli::connect::session::{CliContext, Session};
+use crate::cli::{Exit, Failure};
+
+/// Returns the services of a target, or all, in the order of their groups.
+pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<&'a Service> {
+    match only {
+        Some((group, scope)) => world.members(group).filter(|service| scope.holds(service)).collect(),
+        None => world.groups().flat_map(|(group, _)| world.members(group)).collect(),
+    }
+}
+
+/// Finds what is outdated, with the details of the offers that `detailed` chooses.
+///
+/// # Errors
+/// If the cluster stops answering, or its journal cannot be read: what was rolled back must not be offered.
+pub async fn survey(
+    session: &Session,
+    world: &mut World,
+    only: Option<(&GroupKey, &Scope)>,
+    detailed: impl Fn(&Outdated) -> Option<Vec<&Offer>>,
+) -> Result<Vec<Outdated>, Failure> {
+    session.need_journal(world).await?;
+    let mut facts = session.facts();
+    let groups: BTreeSet<GroupKey> = services(world, only).into_iter().map(GroupKey::of).collect();
+    let records = groups.iter().flat_map(|group| RolledBack::queries(world, group)).collect();
+    session.cluster.learn(&records, world, &mut facts).await?;
+    let (all, survey) = (services(world, only), Mutex::new(Survey::default()));
+    session
+        .cluster
+        .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, facts)).collect())
+        .await;
+    let rows = |facts: &Facts| {
+        all.iter()
+            .map(|service| survey.lock().unwrap_or_else(PoisonError::into_inner).of(service, world, facts))
+            .collect::<Vec<_>>()
+    };
+    let details = |facts: &Facts| {
+        let of_row = |row: &Outdated| {
+            detailed(row).map(|offers| row.detail_queries(offers.into_iter(), facts)).unwrap_or_default()
+        };
+        rows(facts).iter().flat_map(of_row).collect()
+    };
+    session.cluster.learn_all(&mut facts, details).await;
+    Ok(rows(&facts))
+}
+
+/// Prints what is outdated; exit code 1 if a registry failed.
+pub async fn run(stage: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let mut world = session.world().await?;
+    let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
+    let only = only.as_ref().map(|(group, scope)| (group, scope));
+    let rows = survey(&session, &mut world, only, |row| asked.details.then(|| row.offers.iter().collect())).await?;
+    if asked.json {
+        let services: Vec<Value> = rows.iter().map(|row| as_json(row, &world)).collect();
+        session.out.json(&json!({ "cluster": session.name, "services": services }));
+    } else {
+        print(&session, &rows, &world);
+    }
+    Ok(if rows.iter().any(|row| row.has_failed) { Exit::Trouble } else { Exit::Done })
+}
+
+fn as_json(row: &Outdated, world: &World) -> Value {
+    let tag = |level| row.offer(level).map(|offer| &offer.tag);
+    let offer = |offer: &Offer| json!({ "level": offer.level, "image": offer.image, "built": offer.built, "changes_data": offer.changes_data });
+    json!({
+        "name": row.name, "group": world.services.get(&row.service).map(GroupKey::of), "image": row.image, "moved": row.moved,
+        "patch": tag(Level::Patch), "minor": tag(Level::Minor), "major": tag(Level::Major),
+        "offers": row.offers.iter().map(offer).collect::<Vec<_>>(),
+        "unknown": row.unknown, "notes": row.notes, "built": row.built, "base_outdated": row.base_is_old,
+    })
+}
+
+fn print(session: &Session, rows: &[Outdated], world: &World) {
+    let (out, now) = (&session.out, session.cluster.docker.clock().now());
+    let aged = |text: &str, built: Option<Time>| {
+        built.map_or_else(|| text.to_owned(), |at| format!("{text} ({})", age(now.since(at))))
+    };
+    let mut table = vec![["SERVICE", "RUNS", "TAG", "PATCH", "MINOR", "MAJOR", "NOTES"].map(str::to_owned).to_vec()];
+    for row in rows.iter().filter(|row| row.has_news()) {
+        let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(true));
+        let offers = Level::ALL
+            .map(|level| row.offer(level).map_or_else(|| "-".to_owned(), |offer| aged(offer.word(), offer.built)));
+        table.push(
+            [row.name.clone(), aged(&runs, row.built)]
+                .into_iter()
+                .chain(offers)
+                .chain([row.remarks().join("; ")])
+                .collect(),
+        );
+    }
+    if table.len() > 1 {
+        out.table(&table);
+    }
+    out.line(&updates::summary(rows));
+    if let Some(service) =
+        rows.iter().find(|row| row.best(Level::Patch).is_some()).and_then(|row| world.services.get(&row.service))
+    {
+        let group = quoted(&GroupKey::of(service).to_string());
+        out.note(&format!(
+            "what next: `pinnace plan {group} --update patch{}` plans the fixes of a group",
+            session.option()
+        ));
+    }
+}

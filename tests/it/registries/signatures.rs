@@ -1,0 +1,153 @@
+//! Signatures by the real cosign with a key, and keyless ones by `tests/lab/keyless.py`, each in both forms.
+
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+use crate::lab::{Group, Image, Lab, Program, name};
+
+const WORKFLOW: &str = "https://ci.example/acme/api/release";
+const ISSUER: &str = "https://issuer.example";
+
+/// A repository, and an operator whose home folder has the keys.
+struct Signing {
+    lab: Lab,
+    program: Program,
+    path: String,
+}
+
+impl Signing {
+    fn new() -> Option<Self> {
+        let lab = Lab::get()?;
+        Some(Self { program: lab.program(1), lab, path: name("signed") })
+    }
+
+    fn try_tool(&self, line: &str) -> Output {
+        let mut words = line.split(' ');
+        let mut command = Command::new(format!("{}/tests/lab/{}", env!("CARGO_MANIFEST_DIR"), words.next().unwrap()));
+        command.args(words).current_dir(self.program.home()).env("COSIGN_PASSWORD", "").output().unwrap()
+    }
+
+    #[track_caller]
+    fn tool(&self, line: &str) {
+        let done = self.try_tool(line);
+        assert!(done.status.success(), "{line}: {}", String::from_utf8_lossy(&done.stderr));
+    }
+
+    fn image(&self, tag: &str, more: &[&str]) -> Image {
+        self.lab.push(&format!("{}:{tag}", self.path), "sleep", &[&["--seed", tag], more].concat())
+    }
+
+    fn at(&self, digest: &str) -> String {
+        format!("{}/{}@{digest}", self.lab.registry, self.path)
+    }
+
+    fn trust(&self, rule: &str) {
+        let text = format!("[[trust]]\nrepositories = ['{}/{}*']\n{rule}\n", self.lab.registry, self.path);
+        self.program.configure("config.toml", &text.replace("HOME", self.program.home().to_str().unwrap()));
+    }
+
+    /// Asserts who signed a digest (`signer`), or why no signature counts (`why`).
+    #[track_caller]
+    fn told(&self, digest: &str, field: &str, expected: &str) {
+        let said = self.program.run(&["inspect", &self.at(digest), "--json"]).json();
+        assert!(said["signature"][field].as_str().is_some_and(|text| text.contains(expected)), "{}", said["signature"]);
+    }
+
+    fn with_keys() -> Option<Self> {
+        let signing = Self::new()?;
+        if signing.try_tool("cosign version").status.code() == Some(3) && std::env::var_os("CI").is_none() {
+            println!("left out: cosign is missing");
+            return None;
+        }
+        for key in ["ours", "other"] {
+            signing.tool(&format!("cosign generate-key-pair --output-key-prefix {key}"));
+        }
+        signing.trust("key = 'HOME/ours.pub'");
+        Some(signing)
+    }
+
+    fn cosign(&self, verb: &str, key: &str, digest: &str, as_bundle: bool) {
+        let offline = "--use-signing-config=false --tlog-upload=false --allow-http-registry";
+        let image = self.at(digest);
+        self.tool(&format!("cosign {verb} -y --key {key}.key {offline} --new-bundle-format={as_bundle} {image}"));
+    }
+
+    /// Pushes an index; returns its digest, and that of one of its images.
+    fn index(&self, tag: &str) -> (String, String) {
+        let index = self.image(tag, &["--index", "oci"]);
+        let source = format!("docker://{}", index.text);
+        let raw = Command::new("skopeo").args(["inspect", "--raw", "--tls-verify=false", &source]).output().unwrap();
+        let raw: Value = serde_json::from_slice(&raw.stdout).unwrap();
+        (index.digest, raw["manifests"][0]["digest"].as_str().unwrap().to_owned())
+    }
+
+    fn refuses_each_forgery(&self, as_bundle: bool) {
+        let digest = |tag: &str| self.image(&format!("{tag}-{as_bundle}"), &[]).digest;
+        let [good, other, copied, attested] = ["good", "other", "copied", "attested"].map(digest);
+        self.told(&good, "why", "has none");
+        self.cosign("sign", "ours", &good, as_bundle);
+        self.told(&good, "signer", "ours.pub");
+        self.cosign("sign", "other", &other, as_bundle);
+        self.told(&other, "why", "not by the key");
+        // Another signer's signature hides no good one in the other form.
+        self.cosign("sign", "ours", &other, !as_bundle);
+        self.told(&other, "signer", "ours.pub");
+        let tag = |digest: &str| digest.replace(':', "-") + if as_bundle { "" } else { ".sig" };
+        self.tool(&format!("images.py tag {}/{}:{} {}", self.lab.registry, self.path, tag(&good), tag(&copied)));
+        self.told(&copied, "why", "another digest");
+        let scan = self.program.file("{\"scan\": \"failed\"}");
+        self.cosign(&format!("attest --type custom --predicate {scan}"), "ours", &attested, as_bundle);
+        self.told(&attested, "why", if as_bundle { "an attestation is no signature" } else { "has none" });
+        let [first, second] = ["first", "second"].map(|tag| self.index(&format!("{tag}-{as_bundle}")));
+        for (signed, asked) in [(first.0, first.1), (second.1, second.0)] {
+            self.cosign("sign", "ours", &signed, as_bundle);
+            self.told(&asked, "why", "has none");
+        }
+    }
+
+    fn guards_a_service(&self) {
+        let [old, new, unsigned] = ["1", "2", "3"].map(|tag| self.image(tag, &[]));
+        self.cosign("sign", "ours", &new.digest, true);
+        let group = Group::stack(&self.lab, &[("api", &old.pinned())]);
+        let run = |verb, more: &[&str]| {
+            self.program.run(&[&[verb, group.services[0].as_str(), "--settle", "0", "--ack"], more].concat())
+        };
+        assert!(run("apply", &["--pin", &unsigned.text]).exit(1).out.contains("error not-signed"));
+        run("apply", &["--pin", &new.text]).exit(0);
+        run("rollback", &[]).exit(0);
+        assert_eq!(self.lab.engine(1).image(&group.services[0]), old.pinned());
+    }
+}
+
+#[test]
+fn only_a_signature_of_this_digest_by_this_key_counts() {
+    let Some(signing) = Signing::with_keys() else { return };
+    signing.refuses_each_forgery(false);
+    signing.refuses_each_forgery(true);
+    signing.guards_a_service();
+}
+
+#[test]
+fn a_keyless_signature_needs_its_identity_issuer_authority_and_log() {
+    let Some(signing) = Signing::new() else { return };
+    signing.tool("keyless.py root");
+    let rule =
+        |identity: &str, issuer: &str| format!("identity = '{identity}'\nissuer = '{issuer}'\nroot = 'HOME/root.json'");
+    for form in ["legacy", "bundle"] {
+        let [good, forged] = ["good", "forged"].map(|tag| signing.image(&format!("{tag}-{form}"), &[]).digest);
+        signing.tool(&format!("keyless.py {form} {} {WORKFLOW} {ISSUER}", signing.at(&good)));
+        signing.tool(&format!("keyless.py {form} {} {WORKFLOW} {ISSUER} --forged", signing.at(&forged)));
+        for (rule, digest, field, expected) in [
+            (rule(WORKFLOW, ISSUER), &good, "signer", WORKFLOW),
+            (rule("https://ci.example/acme/*", ISSUER), &good, "signer", WORKFLOW),
+            (rule("https://ci.example/acme/", ISSUER), &good, "why", "it is signed by"),
+            (rule(WORKFLOW, "https://other.example"), &good, "why", "does not hold"),
+            (rule(WORKFLOW, ISSUER), &forged, "why", "does not hold"),
+            (format!("identity = '{WORKFLOW}'\nissuer = '{ISSUER}'"), &good, "why", "does not hold"),
+        ] {
+            signing.trust(&rule);
+            signing.told(digest, field, expected);
+        }
+    }
+}
