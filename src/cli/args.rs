@@ -768,6 +768,7 @@ pub enum JournalVerb {
 
 /// The arguments of `inspect`.
 #[derive(Clone, Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct InspectArgs {
     /// Image to inspect: `[registry[:port]/]repository[:tag][@sha256:…]`
     #[arg(value_name = "REF")]

@@ -143,7 +143,7 @@ impl Release {
                     builds.push((name.to_owned(), Version::of(&version.numbers()[2..])));
                 }
                 Some(version) if name.is_empty() && BEFORE_COUNTERS.contains(&before) => {
-                    builds.push((before.to_owned(), version))
+                    builds.push((before.to_owned(), version));
                 }
                 _ if is_commit(word) => variant.push("a commit".to_owned()),
                 _ => variant.push(word.clone()),

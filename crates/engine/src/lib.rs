@@ -18,7 +18,7 @@ pub mod observe;
 pub mod pin_drafts;
 pub mod private_files;
 pub mod registry;
-mod signatures;
+pub mod signatures;
 mod task_checks;
 pub mod text_files;
 pub mod version_manifest;

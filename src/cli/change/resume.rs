@@ -64,20 +64,7 @@ pub async fn run(
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
-        let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image());
-        let held = held.and_then(|step| Some((step, world.services.get(&step.service)?))).filter(|_| !json);
-        match held {
-            Some((step, service)) if !step.holds(service) => {
-                offer_end_of_hold(&session, &slot.change, service);
-                return Ok(Exit::Choice);
-            }
-            Some((step, _)) => {
-                let comparison = session.cluster.compare(&step.comparison_query(), Default::default()).await;
-                comparison.inspect(|one| apply::compare(&session.out, one));
-            }
-            None => {}
-        }
-        offer(&session, &entry, &record, &world, json);
+        offer_with_hold(&session, &entry, &record, &world, json).await;
         return Ok(Exit::Choice);
     };
     let progress = Progress::of_slot(&slot, record.plan.steps.len());
@@ -93,6 +80,25 @@ pub async fn run(
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     apply::follow(&session, admitted, how, json).await
+}
+
+/// Prints the choices; for a held change, how its new tasks fare beside the old ones first.
+async fn offer_with_hold(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
+    let slot = &entry.slot;
+    let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image());
+    let held = held.and_then(|step| Some((step, world.services.get(&step.service)?))).filter(|_| !json);
+    match held {
+        Some((step, service)) if !step.holds(service) => {
+            offer_end_of_hold(session, &slot.change, service);
+            return;
+        }
+        Some((step, _)) => {
+            let comparison = session.cluster.compare(&step.comparison_query(), Default::default()).await;
+            comparison.inspect(|one| apply::compare(&session.out, one));
+        }
+        None => {}
+    }
+    offer(session, entry, record, world, json);
 }
 
 /// Returns the change that an id or its beginning names.

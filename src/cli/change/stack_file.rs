@@ -50,6 +50,11 @@ pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> R
     let mut world = session.world().await?;
     let (group, scope) = stack(&world, name)?;
     let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
+    if let Some(entry) = world.history(&group).unfinished() {
+        let message = format!("not written: a change of {group} is {}, so its pins may still change", entry.outcome());
+        let hint = format!("wait for it, or end it: `pinnace resume {}{}`", entry.slot.change, session.option());
+        return Err(Failure { message, hint, exit: Exit::Choice });
+    }
     returned::read(&session, &mut world, Some(&group)).await?;
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
     let images = export::lasting_images((&group, &scope), &doc, &world, &facts).into_iter();
@@ -72,9 +77,9 @@ pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> R
         out.json(&written);
     } else {
         for line in &written.changed {
-            [format!("{}:{}", name_of(file), line.line), format!("-{}", line.before), format!("+{}", line.after)]
-                .iter()
-                .for_each(|line| say(line));
+            say(&format!("{}:{}", name_of(file), line.line));
+            say(&format!("-{}", line.before));
+            say(&format!("+{}", line.after));
         }
         written.left.iter().for_each(|left| say(&format!("{}: not written: {}", left.service, left.todo)));
         if written.changed.is_empty() && written.left.is_empty() {
@@ -92,6 +97,15 @@ pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> R
 pub async fn check(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
+    if let Some(mistake) = &session.config.settings.locked_by {
+        let message =
+            format!("not checked: the mistake in line {} of the configuration may hide a rule of trust", mistake.line);
+        return Err(Failure {
+            message,
+            hint: "`pinnace config check` lists what to correct".to_owned(),
+            exit: Exit::Trouble,
+        });
+    }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {
             let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();

@@ -45,7 +45,7 @@ impl ClusterSearch {
 pub async fn run(stage: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
     let subject = subject(asked)?;
     let subject = &subject;
-    let ask = |(at, choice)| async move { (at, search_cluster(stage, choice, subject).await) };
+    let ask = |(at, choice)| async move { (at, Box::pin(search_cluster(stage, choice, subject)).await) };
     let running: FuturesUnordered<_> = choose(stage)?.into_iter().enumerate().map(ask).collect();
     let mut all: Vec<(usize, Option<ClusterSearch>)> = running.collect().await;
     all.sort_by_key(|(at, _)| *at);

@@ -30,18 +30,23 @@ pub async fn run(stage: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure
             .out
             .json(&json!({ "images": all.iter().map(image).collect::<Vec<_>>(), "is_complete": gaps.is_empty() }));
     } else {
-        all.keys().for_each(|image| session.out.line(&clean(image)));
+        for image in all.keys() {
+            session.out.line(&clean(image));
+        }
     }
-    gaps.iter().for_each(|gap| {
-        session.out.note(&clean(&format!("warning: the images that an index lists may be missing: {gap}")))
-    });
+    for gap in &gaps {
+        session.out.note(&clean(&format!("warning: the images that an index lists may be missing: {gap}")));
+    }
+    if !session.config.settings.trust.is_empty() {
+        session.out.note("the list has no signatures: spare those of these images too, or they count as not signed");
+    }
     Ok(if gaps.is_empty() { Exit::Done } else { Exit::Trouble })
 }
 
 /// Adds what each index lists, since it is of no use without that; returns why some are not known.
 async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, at_any_cost: bool) -> BTreeSet<String> {
     let images: Vec<ImageRef> =
-        all.keys().filter_map(|text| ImageRef::parse(text).ok()).filter(|image| image.digest.is_some()).collect();
+        all.keys().filter_map(|text| ImageRef::parse(text).ok()).filter(|image| !image.is_id()).collect();
     let mut facts = Facts::default();
     // The answer about one image says whether its registry counts pulls.
     let first: BTreeMap<&str, &ImageRef> = images.iter().map(|image| (image.host.as_str(), image)).collect();
@@ -57,7 +62,8 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
     let mut gaps = BTreeSet::new();
     for image in &images {
         let (fact, owner) = (facts.image(&image.text), all.get(&image.text).cloned().unwrap_or_default());
-        for part in fact.known().iter().flat_map(|index| &index.children) {
+        // A service that runs by tag only needs what the tag names.
+        for part in fact.known().iter().flat_map(|index| index.children.iter().chain([&index.digest])) {
             let needed = all.entry(image.by_digest(part)).or_default();
             needed.runs |= owner.runs;
             needed.services.extend(owner.services.iter().cloned());

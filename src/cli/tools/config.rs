@@ -65,6 +65,11 @@ fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
         let hint = "correct `file` under `[manifest]`; a relative path starts at the configuration file's folder";
         unusable.push((format!("the version manifest cannot be used: {why}"), hint.to_owned()));
     }
+    for why in config.settings.trust.iter().filter_map(pinnace_engine::signatures::why_unusable) {
+        let hint =
+            "correct `key` or `root` under `[[trust]]`; a relative path starts at the configuration file's folder";
+        unusable.push((clean(&format!("a rule of trust cannot be used: {why}")), hint.to_owned()));
+    }
     let mistakes = warnings.len() + unusable.len();
     let exit = if mistakes == 0 { Exit::Done } else { Exit::Trouble };
     if json {
@@ -75,8 +80,12 @@ fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
         stage.out.json(&json!({ "configuration": file, "mistakes": all, "read_only": read_only }));
         return Ok(exit);
     }
-    warnings.iter().for_each(|warning| stage.out.line(&warning.to_string()));
-    unusable.iter().for_each(|(message, hint)| stage.out.line(&format!("{message}\n  hint: {hint}")));
+    for warning in &warnings {
+        stage.out.line(&warning.to_string());
+    }
+    for (message, hint) in &unusable {
+        stage.out.line(&format!("{message}\n  hint: {hint}"));
+    }
     let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
     stage.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));

@@ -23,6 +23,8 @@ const REVISION: &str = include_str!("../../journal/v3/revision.json");
 const PATRONI: &str = include_str!("../../journal/v3/patroni.json");
 const DELEGATED: &str = include_str!("../../journal/v3/control-plane.json");
 const PACED: &str = include_str!("../../journal/v3/slot.json");
+const CANARY: &str = include_str!("../../journal/v3/canary.json");
+const HELD: &str = include_str!("../../journal/v3/held.json");
 const LOG: &str = include_str!("../../journal/v1/log.jsonl");
 
 struct Config {
@@ -121,6 +123,17 @@ fn a_slot_with_a_temporary_policy() {
     let [policy] = &slot.labels.policies()[..] else { panic!("{slot:?}") };
     assert_eq!(policy.own.as_ref().unwrap()["Delay"], 20_000_000_000_u64);
     assert_eq!(slot.labels.write(1, &slot.group_hash, &slot.change), config(PACED).labels, "it stays of version 3");
+}
+
+#[test]
+fn a_held_canary() {
+    let written = config(CANARY);
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(record.plan.prelude(0).concat().contains("canary: 1 of 3 tasks first") && !record.plan.has_unknown_step());
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
+    let slot = slot(HELD);
+    assert_eq!((slot.held_unit(), slot.is_described_by(&record)), (Some(0), true));
+    assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(HELD).labels);
 }
 
 #[test]

@@ -18,6 +18,7 @@ fn saved_forms(text: &str) -> Vec<Vec<u8>> {
 }
 
 #[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn each_kind_gives_the_same_result_however_it_was_saved() {
     let machine = Machine::start();
     let app = &machine.app;

@@ -22,7 +22,8 @@ pub use event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, SentCom
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use failure_hints::{after, stuck};
 pub use next::{Decision, ExecutionPolicy, OnFailure, next};
-pub use probe::{PROBE_LABEL, Probe, ProbeAnswer};
+pub(crate) use probe::PROBE_LABEL;
+pub use probe::{Probe, ProbeAnswer};
 pub use progress::{Progress, StepProgress};
 pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};
 pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::sanitize::clean;
 
 /// The service label that names a probe.
-pub const PROBE_LABEL: &str = "pinnace.probe";
+pub(crate) const PROBE_LABEL: &str = "pinnace.probe";
 /// The longest text of a probe, in bytes.
 const LONGEST: usize = 1000;
 

@@ -401,7 +401,9 @@ fn requests(
     let mut layout = now.clone();
     let mut requests = Vec::new();
     for parts in batches {
-        parts.iter().for_each(|part| grant(&mut layout, part));
+        for part in &parts {
+            grant(&mut layout, part);
+        }
         requests.push((parts, layout.clone()));
     }
     if let Some((_, last)) = requests.last_mut() {
@@ -414,7 +416,7 @@ fn requests(
 fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
     let mut versions = layout.nodes.keys().map(|name| layout.of_node(name).1);
     let Some(missing) = versions.find(|version| !managed.versions.contains(*version)) else { return Ok(()) };
-    let known = Vec::from_iter(managed.versions.iter().cloned()).join(", ");
+    let known = managed.versions.iter().cloned().collect::<Vec<_>>().join(", ");
     let why = format!("the control plane's manifest has no PostgreSQL {missing} with Spock {}", layout.spock_version);
     Err(Problem::new(why, format!("choose an image of a version that it has ({known}); {DIRECT}")))
 }

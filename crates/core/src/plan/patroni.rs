@@ -127,7 +127,7 @@ impl<'a> Planner<'a> {
             };
             if cluster.has_answered || cluster.is_paused || services.len() == 1 {
                 let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
-                self.foresee(&cluster, one, &mut rule, before);
+                self.foresee(&cluster, one, &mut rule, &before);
             }
             rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
             rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
@@ -143,7 +143,7 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
-    fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: Vec<ServiceId>) {
+    fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: &[ServiceId]) {
         let (is_drain, goes_back) = (self.stops_for_good(), self.kind == PlanKind::Rollback);
         let is_tolerant = goes_back || self.options.allow.contains(Code::ClusterNotWhole.name());
         let mended = |member: &Member| {
@@ -153,7 +153,7 @@ impl<'a> Planner<'a> {
             Member { streams: if is_mended { Some(true) } else { member.streams }, is_synchronous, ..member.clone() }
         };
         let then = PatroniCluster { members: cluster.members.iter().map(mended).collect(), ..cluster.clone() };
-        let waiting = if is_drain { before.clone() } else { Vec::new() };
+        let waiting = if is_drain { before.to_vec() } else { Vec::new() };
         let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
         let name = self.steps[one.at].name.clone();
         let about = |severity, code, message: &str| {

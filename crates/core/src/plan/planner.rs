@@ -278,19 +278,7 @@ impl<'a> Planner<'a> {
         self.note_kept();
         self.note_delays();
         self.note_members();
-        if self.wants.is_empty()
-            && self.steps.iter().all(|step| step.action == StepAction::None)
-            && self.pins_after == self.pins_before
-            && self.findings.is_empty()
-            && self.ends_hold.is_none()
-        {
-            let message = match self.kind {
-                PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
-                PlanKind::Rollback => "nothing to do: the services have the images from before it",
-                _ => "nothing to do: no pin differs from the pins in force",
-            };
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
-        }
+        self.say_if_idle();
         self.findings = gathered(std::mem::take(&mut self.findings));
         let mut plan = Plan {
             v: self.complete_steps(),
@@ -320,6 +308,23 @@ impl<'a> Planner<'a> {
             plan.findings.insert(0, finding.hint("change fewer services at once"));
         }
         PlanDraft { plan: record.plan, wants: self.wants }
+    }
+
+    /// Adds a finding if the plan would otherwise be empty.
+    fn say_if_idle(&mut self) {
+        if self.wants.is_empty()
+            && self.steps.iter().all(|step| step.action == StepAction::None)
+            && self.pins_after == self.pins_before
+            && self.findings.is_empty()
+            && self.ends_hold.is_none()
+        {
+            let message = match self.kind {
+                PlanKind::Redeploy => "no task to restart: every service of the plan is stopped",
+                PlanKind::Rollback => "nothing to do: the services have the images from before it",
+                _ => "nothing to do: no pin differs from the pins in force",
+            };
+            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
+        }
     }
 
     /// Adds an error if the group has an unfinished change.

@@ -35,7 +35,7 @@ impl EndedHold {
     pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
         let slot = &world.history(group).unfinished()?.slot;
         slot.held_unit()?;
-        let id = slot.labels.policies().into_iter().rfind(|policy| policy.is_hold())?.service;
+        let id = slot.labels.policies().into_iter().rfind(crate::journal::TemporaryPolicy::is_hold)?.service;
         let service = world.services.get(&id);
         let name = service.map_or("a removed service", |service| &service.name).to_owned();
         Some(Self { change: slot.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
@@ -98,7 +98,7 @@ impl Planner<'_> {
             }
             if let Some(image) = step.image_mut() {
                 image.engine_rolls_back &= canary.is_none();
-                image.care = Box::new(Care { pull, canary, probe, health_check });
+                *image.care = Care { pull, canary, probe, health_check };
             }
         }
         let has_canary = self.steps.iter().filter_map(Step::image).any(|image| image.care.canary.is_some());

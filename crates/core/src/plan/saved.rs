@@ -75,6 +75,10 @@ impl SavedPlan {
 
     /// Returns whether a text has the form of a saved plan, be it edited or of another format version.
     pub fn is_one(text: &str) -> bool {
+        #[expect(
+            clippy::zero_sized_map_values,
+            reason = "the values are skipped, so that a large file costs no memory"
+        )]
         let keys: std::collections::BTreeMap<String, serde::de::IgnoredAny> =
             serde_json::from_str(text).unwrap_or_default();
         ["v", "sum", "plan"].iter().all(|key| keys.contains_key(*key))

@@ -56,13 +56,13 @@ impl ReleaseLines {
     }
 
     /// Returns whether the second number counts fixes, as in PostgreSQL 16.4.
-    pub fn second_is_fix(self, major: u64) -> bool {
+    pub(crate) fn second_is_fix(self, major: u64) -> bool {
         let from =
             self.product.and_then(|product| product.data_step.as_ref()).map_or(0, |step| step.minor_is_safe_from);
         self.name == Some(Named::Debian) || (from > 0 && major >= from)
     }
 
-    pub fn is_short_lived(self, version: &[u64]) -> bool {
+    pub(crate) fn is_short_lived(self, version: &[u64]) -> bool {
         match (self.name, version) {
             (Some(Named::EvenMinors), [_, minor, ..]) => minor % 2 == 1,
             // From 27 on, each line of Node.js gets long-term support.
@@ -74,7 +74,7 @@ impl ReleaseLines {
     }
 
     /// Returns whether an update leaves out a release that it has to pass through.
-    pub fn skips(self, old: &[u64], new: &[u64]) -> bool {
+    pub(crate) fn skips(self, old: &[u64], new: &[u64]) -> bool {
         if let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) {
             let regular = (*major..=major + 1)
                 .flat_map(|major| [2, 5, 8, 11].map(|minor| [major, minor]))

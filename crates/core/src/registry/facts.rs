@@ -335,7 +335,7 @@ impl Facts {
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
-                    drop(self.existences.insert(want, Fact::Pending))
+                    drop(self.existences.insert(want, Fact::Pending));
                 }
                 want @ (FactQuery::Tasks(_)
                 | FactQuery::Record(_)

@@ -202,6 +202,7 @@ impl Default for Settings {
 impl Settings {
     /// Parses the file. A bad value is dropped with a warning. A syntax error, or a mistake that may have cost a guard, also
     /// makes the settings read-only, and comes first among the warnings.
+    #[expect(clippy::needless_pass_by_value, reason = "every caller makes the text for this call")]
     pub fn parse(text: SourceText<'_>, names: &AvailableNames<'_>) -> (Self, Vec<ConfigWarning>) {
         let mut syntax_errors = Vec::new();
         let table = text.parse(&mut syntax_errors);
@@ -286,7 +287,7 @@ impl Settings {
             "cluster" => self.clusters(text, entry, mistakes),
             // It may be a rule of trust.
             key if strsim::osa_distance(&key.to_lowercase(), "trust") <= 2 => {
-                mistakes.locking.push(unknown_key(text, entry, &KEYS))
+                mistakes.locking.push(unknown_key(text, entry, &KEYS));
             }
             _ => return Err(unknown_key(text, entry, &KEYS)),
         }

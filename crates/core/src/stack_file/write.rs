@@ -46,6 +46,7 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
         };
         let (at, others) = (line.line, line.shared_with.iter().filter(|other| images.get(*other) != Some(image)));
         let others: Vec<&str> = others.map(String::as_str).collect();
+        let value = with_same_variables(&line.text, image, variables);
         match &line.bytes {
             _ if replaced(&line.text, variables).is_ok_and(|has| is_equivalent(&has, image)) => {}
             _ if !others.is_empty() => {
@@ -54,7 +55,7 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
                     others.join(", ")
                 ));
             }
-            _ if line.text.contains('$') => leave(match assignment(&line.text, image, variables) {
+            _ if value.is_none() => leave(match assignment(&line.text, image, variables) {
                 Some(assignment) => format!("line {at} uses a variable: set {assignment}"),
                 None => format!("line {at} uses variables: set them so that it gives {image}"),
             }),
@@ -63,12 +64,12 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
                     "the anchor in line {at} is used elsewhere too: give it a line of its own, `image: {image}`"
                 ));
             }
-            Some(bytes) => drop(edits.insert(bytes.start, (bytes.end, at, image))),
+            Some(bytes) => drop(edits.insert(bytes.start, (bytes.end, value.unwrap_or_default()))),
             None => leave(format!("the value in line {at} is not written in one piece: set it to {image}")),
         }
     }
     let (mut new, mut done) = (String::new(), 0);
-    for (start, (end, _, image)) in &edits {
+    for (start, (end, image)) in &edits {
         new.extend([&text[done..*start], image.as_str()]);
         done = *end;
     }
@@ -78,6 +79,15 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
     let pairs = split(text).into_iter().zip(split(&new)).zip(1..).filter(|((before, after), _)| before != after);
     let changed = pairs.map(|((before, after), line)| ChangedLine { line, before, after }).collect();
     Ok(Written { text: new, changed, left })
+}
+
+/// Returns the text that gives this image and keeps the variables of the present one, such as `${REGISTRY}/app:1`; `None` if what
+/// has to change is in a variable.
+fn with_same_variables(text: &str, image: &str, variables: &Variables) -> Option<String> {
+    let Some(last) = text.rfind(['$', '}']) else { return Some(image.to_owned()) };
+    let (head, tail) = text.split_at(last + text[last..].find(['/', ':'])?);
+    let rest = image.strip_prefix(&replaced(head, variables).ok()?)?;
+    rest.starts_with(&tail[..1]).then(|| format!("{head}{rest}"))
 }
 
 /// Returns `NAME=value` for the last variable of a text by which it gives this image, if there is such a value.
@@ -115,6 +125,15 @@ mod tests {
         ] {
             let done = written(&text.replace("OLD", "app:1"), &[("a", "r.io/app:2")]);
             assert_eq!((done.text, done.changed.len(), done.left), (text.replace("OLD", "r.io/app:2"), 1, Vec::new()));
+        }
+    }
+
+    #[test]
+    fn variables_in_front_of_the_tag_stay() {
+        for name in ["${REG}/app", "$REG/app", "${IMAGE:-r.io/app}"] {
+            let file = |tag: &str| format!("services:\n  a:\n    image: {name}:{tag}\n");
+            assert_eq!(written(&file("1"), &[("a", "r.io/app:2")]).text, file("2"));
+            assert_eq!(written(&file("1"), &[("a", "r.io.other/app:2")]).left.len(), 1);
         }
     }
 

@@ -129,7 +129,9 @@ pub fn image_lines(whole: &str) -> Result<Vec<ImageLine>, String> {
         }
     }
     let mut users: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
-    images.iter().for_each(|(name, image)| users.entry(*image).or_default().push(name));
+    for (name, image) in &images {
+        users.entry(*image).or_default().push(name);
+    }
     let line = |(name, image): (&&str, &usize)| {
         let Node::Text { value, line, start } = &tree.nodes[*image] else {
             return Err(format!("the image of `{name}` is no text"));

@@ -141,6 +141,9 @@ impl Outdated {
                     return self.notes.push(format!("what `{tag}` names now was rolled back"));
                 }
                 let (tag, image, built) = (tag.to_owned(), text.to_owned(), built(text, facts));
+                if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
+                    return self.notes.push(format!("what `{tag}` names now was built before what runs"));
+                }
                 self.offers.push(Offer { level: Level::Digest, tag, image, built, changes_data: false });
             }
             Fact::Failed { why, .. } => {

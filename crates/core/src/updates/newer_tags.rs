@@ -100,7 +100,7 @@ impl NewerTags {
             match (release.is_final() && new > old && is_welcome(&new.version), its == shape) {
                 (true, true) => newer.push((new, tag)),
                 (true, false) if new.version.len() == old.version.len() => {
-                    others.push((new.version, std::cmp::Reverse(tag.len()), tag))
+                    others.push((new.version, std::cmp::Reverse(tag.len()), tag));
                 }
                 _ => {}
             }

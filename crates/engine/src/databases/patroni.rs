@@ -142,8 +142,7 @@ impl<'a> Patroni<'a> {
             let reply = Reply { patroni: get(&client, &urls[id], "patroni").await, ..Reply::default() };
             reply.scope().is_some().then(|| (id.clone(), reply))
         };
-        let mut replies: Vec<(ServiceId, Reply)> =
-            join_all(urls.keys().map(|id| ask(id))).await.into_iter().flatten().collect();
+        let mut replies: Vec<(ServiceId, Reply)> = join_all(urls.keys().map(ask)).await.into_iter().flatten().collect();
         replies.sort_by_key(|(_, reply)| !reply.is_primary());
         let mut scopes = BTreeSet::new();
         for (id, reply) in &mut replies {
@@ -257,7 +256,7 @@ impl<'a> Patroni<'a> {
             .await;
         };
         let wanted: Vec<&mut Seen> = seen.iter_mut().filter(|one| is_wanted(one)).collect();
-        join_all(wanted.into_iter().map(|one| read(one))).await;
+        join_all(wanted.into_iter().map(read)).await;
     }
 }
 

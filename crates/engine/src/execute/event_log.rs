@@ -24,7 +24,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Noted { unit, text }
         | ChangeEventKind::Logged { unit, text }
         | ChangeEventKind::Checked { unit, text } => {
-            tracing::info!("change {change}: {}: {text}", name(unit))
+            tracing::info!("change {change}: {}: {text}", name(unit));
         }
         ChangeEventKind::Trouble { text } if text.is_empty() => tracing::info!("change {change}: the problem is over"),
         ChangeEventKind::Trouble { text } => tracing::warn!("change {change}: {text}"),

@@ -67,6 +67,19 @@ pub(super) async fn unfinished(
     Ok(Unfinished { slot, record, order: takeover.order })
 }
 
+fn check_resumable(slot: &ChangeSlot, record: &ChangeRecord) -> Result<(), StartRefusal> {
+    if slot.labels.state.is_terminal() {
+        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
+    }
+    if slot.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
+        return Err(StartRefusal::Newer { change: slot.change.clone() });
+    }
+    if !slot.is_described_by(record) {
+        return Err(StartRefusal::Misplaced { change: slot.change.clone() });
+    }
+    Ok(())
+}
+
 /// Takes a change over: from this write on, the next slot write of the previous owner fails.
 pub(super) async fn begin(
     cluster: Cluster,
@@ -75,15 +88,7 @@ pub(super) async fn begin(
     options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
-    if slot.labels.state.is_terminal() {
-        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
-    }
-    if slot.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
-        return Err(StartRefusal::Newer { change: slot.change });
-    }
-    if !slot.is_described_by(&record) {
-        return Err(StartRefusal::Misplaced { change: slot.change });
-    }
+    check_resumable(&slot, &record)?;
     // To keep the services as they are needs no update.
     if !matches!(order, OperatorCommand::KeepAsIs | OperatorCommand::Detach) {
         may_update(&cluster, &record.plan).await?;

@@ -336,7 +336,7 @@ impl ChangeRun {
         let marked = units.to_vec();
         let is_marked = move |(at, _): &(usize, &mut StepState)| marked.contains(at);
         self.write(move |labels| {
-            labels.units.iter_mut().enumerate().filter(is_marked).for_each(|(_, letter)| *letter = state)
+            labels.units.iter_mut().enumerate().filter(is_marked).for_each(|(_, letter)| *letter = state);
         })
         .await?;
         for unit in units.iter().copied() {

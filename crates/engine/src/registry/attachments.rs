@@ -77,7 +77,7 @@ impl RegistryClientInner {
                 .await
             {
                 Ok(body) if layer.media_type == LEGACY => {
-                    found.push(Attachment::Legacy(body, layer.annotations.unwrap_or_default()))
+                    found.push(Attachment::Legacy(body, layer.annotations.unwrap_or_default()));
                 }
                 Ok(body) => found.push(Attachment::Bundle(body)),
                 Err(why) => failure = Some(why),

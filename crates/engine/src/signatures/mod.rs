@@ -61,6 +61,12 @@ pub(crate) async fn signer(registry: &RegistryClient, query: &SignatureQuery) ->
     failure.map_or(Ok(Err(why)), Err)
 }
 
+/// Returns why the key or the root of a rule cannot be used.
+pub fn why_unusable(rule: &TrustRule) -> Option<String> {
+    provider::install();
+    RuleVerifier::of(rule).err()
+}
+
 /// A rule with its files.
 struct RuleVerifier<'a> {
     signer: &'a Signer,

@@ -29,7 +29,7 @@ pub fn http_date(at: Nanos) -> String {
 
 /// Parses RFC 3339, a date, or a date with a time in UTC; `None` for times before 1970.
 pub fn parse(text: &str) -> Option<Nanos> {
-    let in_utc = |at: DateTime| at.to_zoned(TimeZone::UTC).map(|at| at.timestamp());
+    let in_utc = |at: DateTime| at.to_zoned_datetime(TimeZone::UTC).map(|at| at.timestamp());
     let at = text.parse::<Timestamp>().or_else(|_| text.parse::<DateTime>().and_then(in_utc)).ok()?;
     Nanos::try_from(at.as_nanosecond()).ok()
 }

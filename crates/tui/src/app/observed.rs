@@ -89,7 +89,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
             ),
             Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no member of Patroni answered", ""),
             Some((None, source)) => {
-                state.model.say(Severity::Info, format!("Patroni answered, by {}", source.label()), "")
+                state.model.say(Severity::Info, format!("Patroni answered, by {}", source.label()), "");
             }
         }
     }

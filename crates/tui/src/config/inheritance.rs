@@ -49,7 +49,7 @@ impl<'t> FileCatalog<'t> {
         let mut next = self.find(name);
         while let Some(text) = next {
             let table = text.parse(warnings);
-            let parent = self.parent(text.clone(), &table, warnings);
+            let parent = self.parent(&text, &table, warnings);
             layers.push(ParsedFile { text: text.clone(), table });
             next = parent.and_then(|parent| {
                 let circle = layers.iter().any(|layer| layer.text == parent);
@@ -79,11 +79,11 @@ impl<'t> FileCatalog<'t> {
     /// else the root.
     fn parent(
         &self,
-        text: SourceText<'t>,
+        text: &SourceText<'t>,
         table: &DeTable<'t>,
         warnings: &mut Vec<ConfigWarning>,
     ) -> Option<SourceText<'t>> {
-        let is_builtin = self.builtin.contains(&text);
+        let is_builtin = self.builtin.contains(text);
         let implied = || {
             let same_name = builtin(self.builtin, text.name());
             same_name.or_else(|| builtin(self.builtin, self.root)).filter(|_| !is_builtin)
@@ -92,7 +92,7 @@ impl<'t> FileCatalog<'t> {
         let Some(entry) = entries.iter().find(|entry| entry.key == "inherits") else {
             return implied();
         };
-        match self.inherited(text.clone(), entry) {
+        match self.inherited(text, entry) {
             Ok(parent) => parent,
             Err(warning) => {
                 warnings.push(warning);
@@ -103,11 +103,11 @@ impl<'t> FileCatalog<'t> {
 
     fn inherited(
         &self,
-        text: SourceText<'t>,
+        text: &SourceText<'t>,
         entry: &TomlEntry<'_, 't>,
     ) -> Result<Option<SourceText<'t>>, ConfigWarning> {
         let DeValue::String(name) = entry.value else {
-            return Err(entry.mistyped(&text, &format!("the name of a {}", self.word)));
+            return Err(entry.mistyped(text, &format!("the name of a {}", self.word)));
         };
         if name == NOTHING {
             return Ok(None);

@@ -62,6 +62,15 @@ pub(crate) fn facts(cluster: &ClusterState, service: &Service, group: &GroupKey,
             vec![(StyleRole::Text, clean(&short(&changed.from))), (StyleRole::Dim, format!("{when}{}", clean(&other)))],
         );
     }
+    lines.extend(trouble(cluster, service));
+    lines
+}
+
+/// Lists what is wrong with a service, and why.
+fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
+    let mut lines = Vec::new();
+    let mut pair = |label: &'static str, parts: StyledText| lines.push(SummaryLine { label, parts });
+    let health = cluster.world.health(&service.id);
     // The engine pauses the update of a one-shot because its task ended.
     let is_done = service.is_rollout_paused() && cluster.world.state(&service.id) == HealthState::Finished;
     if let Some((label, text)) = rollout(service).filter(|_| !is_done) {

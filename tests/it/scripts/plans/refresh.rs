@@ -160,3 +160,32 @@ async fn the_gate_stops_a_deploy_that_undoes_a_pin_or_a_rollback() {
     operator.run(&["apply", "shop_api", "--unpin", ".", "--ack"]).await.exit(0);
     gate("api", "1.6.0").await.exit(0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_faulty_rule_of_trust_passes_neither_the_gate_nor_the_check_of_the_configuration() {
+    let operator = shop().at("node-1");
+    let [config, file] = ["c.toml", "stack.yml"].map(|name| operator.home().join(name).display().to_string());
+    std::fs::write(&file, format!("services:\n  api:\n    image: {HUB}/api:1.6.1\n")).unwrap();
+    for (rule, mistake) in
+        [("repository = ['*']\nkey = 'k'", "unknown key"), ("repositories = ['*']\nkey = 'k'", "cannot be read")]
+    {
+        std::fs::write(&config, format!("[[trust]]\n{rule}\n")).unwrap();
+        operator.run(&["--config", &config, "check", "shop", "--stack-file", &file]).await.exit(1);
+        says(&operator.run(&["--config", &config, "config", "check"]).await.exit(1), mistake);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn what_a_tag_names_is_kept_and_is_no_update_if_it_is_older() {
+    let images = format!(
+        "[[image]]\nref = '{HUB}/web:1'\ncreated = '20d ago'\n[[image]]\nref = '{HUB}/web:1'\nsalt = 'old'\nlater = true\ncreated = '900d ago'\n"
+    );
+    let service =
+        |name: &str, pinned: bool| format!("[[service]]\nname = '{name}'\nimage = '{HUB}/web:1'\npinned = {pinned}\n");
+    let swarm = Swarm::of(&[nodes_and_registry(1), images, service("by-tag", false), service("web", true)].concat());
+    let operator = swarm.at("node-1");
+    says(&operator.run(&["keep", "by-tag"]).await.exit(0), swarm.image("web:1").1.split('@').nth(1).unwrap());
+    let said = operator.run(&["apply", "web", "--update", "digest"]).await.exit(0);
+    says(&said, "was built before what runs");
+    says(&said, "nothing to do");
+}

@@ -122,7 +122,7 @@ impl ManagedDatabase {
     }
 
     /// Returns the instance that a service runs.
-    pub fn instance(&self, service: &Service) -> Option<&Instance> {
+    pub(crate) fn instance(&self, service: &Service) -> Option<&Instance> {
         self.instances.iter().find(|instance| service.label(INSTANCE) == Some(&instance.id))
     }
 
@@ -133,7 +133,7 @@ impl ManagedDatabase {
     }
 
     /// Describes what the control plane is doing to the database; `None` if nothing.
-    pub fn activity(&self) -> Option<String> {
+    pub(crate) fn activity(&self) -> Option<String> {
         let is_busy = ["creating", "modifying", "deleting", "restoring"].contains(&self.state.as_str());
         let tasks = if self.tasks.is_empty() { String::new() } else { format!(" (task: {})", self.tasks.join(", ")) };
         is_busy.then(|| format!("the control plane is {} the database{tasks}", self.state))

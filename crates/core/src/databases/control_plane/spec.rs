@@ -166,7 +166,7 @@ fn take_memory(part: &mut Value, given: &Value, name: &str) -> Result<Option<Str
     let Some(read) = part["memory"].as_str() else { return Ok(None) };
     let exact = given["memory"].as_str().ok_or_else(|| format!("it lacks the `memory` of {name}"))?;
     // The answer has two or three digits.
-    if !bytes(read).zip(bytes(exact)).is_some_and(|(read, exact)| read.abs_diff(exact) <= read / 16) {
+    if bytes(read).zip(bytes(exact)).is_none_or(|(read, exact)| read.abs_diff(exact) > read / 16) {
         return Err(format!(
             "the `memory` of {name} is {} there, and about {} now",
             text(&exact.into()),

@@ -142,7 +142,9 @@ impl ChangeRun {
         if hold.compared.is_none_or(|last| seen.now >= last + COMPARED) {
             hold.compared = Some(seen.now);
             let comparison = self.cluster.compare(&step.comparison_query(), probe.answers.clone()).await;
-            comparison.into_iter().for_each(|comparison| self.emit(ChangeEventKind::Compared { unit, comparison }));
+            if let Some(comparison) = comparison {
+                self.emit(ChangeEventKind::Compared { unit, comparison });
+            }
         }
         if !is_ordered && self.progress.asking.is_none() {
             self.emit(ChangeEventKind::Asked { question: Question::Held { unit } });

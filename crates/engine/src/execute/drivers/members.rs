@@ -89,7 +89,7 @@ impl ChangeRun {
         for (at, service) in self.peers(rule) {
             match (self.state_of(at), is_forward) {
                 (StepState::Untouched | StepState::Updating | StepState::RollingBack, true) => {
-                    now.waiting.push(service)
+                    now.waiting.push(service);
                 }
                 (StepState::Done, true) | (StepState::RolledBack, false) => now.passed.push(service),
                 (_, true) => now.has_failed |= !goes_back,
@@ -144,14 +144,11 @@ impl ChangeRun {
                 Err(why) => Problem::new(format!("Patroni cannot be reached: {why}"), "plan again"),
                 Ok((_, cluster)) => match cluster.way(rule, &now) {
                     Way::Clear(cost) => {
-                        let switched = cluster
-                            .primary()
-                            .filter(|_| now.has_switched)
-                            .map(|one| format!("the primary is {} now", one.title));
-                        cost.map(str::to_owned)
-                            .or(switched)
-                            .into_iter()
-                            .for_each(|text| self.emit(ChangeEventKind::Noted { unit: turn.at, text }));
+                        let primary = cluster.primary().filter(|_| now.has_switched);
+                        let switched = primary.map(|one| format!("the primary is {} now", one.title));
+                        if let Some(text) = cost.map(str::to_owned).or(switched) {
+                            self.emit(ChangeEventKind::Noted { unit: turn.at, text });
+                        }
                         return Ok(Clearance::Clear);
                     }
                     Way::First(other) => {
@@ -184,13 +181,16 @@ impl ChangeRun {
             self.waits(turn.at, &problem.why);
             tokio::time::sleep(LOOK).await;
             self.take_orders();
-            let ends = matches!(self.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs));
-            if ends
-                || (turn.direction == Direction::Forward && (self.progress.order.is_some() || self.progress.going_back))
-            {
+            if self.is_called_off(turn) {
                 return Ok(Clearance::Later);
             }
         }
+    }
+
+    /// Returns whether an order or a rollback ends the wait for a member.
+    fn is_called_off(&self, turn: Turn<'_>) -> bool {
+        matches!(self.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs))
+            || (turn.direction == Direction::Forward && (self.progress.order.is_some() || self.progress.going_back))
     }
 
     /// Returns whether a member has just failed with the new image, so that it goes back whatever the others do.

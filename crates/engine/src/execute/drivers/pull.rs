@@ -54,7 +54,9 @@ impl ChangeRun {
             Err(problem) => Err((wanted[0].0, problem)),
         };
         self.clear_helpers(false).await?;
-        wanted.iter().for_each(|(at, ..)| self.waits(*at, ""));
+        for (at, ..) in &wanted {
+            self.waits(*at, "");
+        }
         match ended {
             Ok(None) => return Ok(false),
             Ok(Some(pulls)) => {

@@ -356,7 +356,7 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         Action::MakePermanent if state.context() != KeyContext::Change && !differs_from_spec(state, selection) => {}
         // Near the front if there is drift to resolve, a pending task to explain, or a database to ask.
         Action::ToPin | Action::Why | Action::AskDatabase | Action::MakePermanent => {
-            wanted.insert(wanted.len().min(1), one)
+            wanted.insert(wanted.len().min(1), one);
         }
         _ => wanted.push(one),
     }

@@ -227,12 +227,8 @@ impl<'a> ChangeView<'a> {
         self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], lines);
     }
 
-    /// Builds the lines of the open question, with the effect of each answer.
-    fn question(&self) -> Vec<Line<'static>> {
-        let mut lines = Vec::new();
-        let Some(question) = self.seen.progress.asking.as_ref().filter(|_| self.seen.is_running()) else {
-            return lines;
-        };
+    /// Puts a question into words.
+    fn asked(&self, question: &Question) -> String {
         let unit = |at: &usize| {
             let unit = self.seen.plan.and_then(|plan| plan.steps.get(*at));
             unit.map_or_else(|| format!("unit {}", at + 1), Step::short_name)
@@ -246,7 +242,7 @@ impl<'a> ChangeView<'a> {
                 _ => String::new(),
             }
         };
-        let text = match question {
+        match question {
             Question::Failed { unit: at } => format!("{} failed{}.", unit(at), runs(at)),
             Question::Superseded { unit: at } => format!("{}: another client changed it.", unit(at)),
             Question::Stuck { unit: at } => {
@@ -263,7 +259,16 @@ impl<'a> ChangeView<'a> {
                 let verb = if done == 1 { "is" } else { "are" };
                 format!("{done} of {all} {} {verb} done. Continue with the next?", plural(all, "unit"))
             }
+        }
+    }
+
+    /// Builds the lines of the open question, with the effect of each answer.
+    fn question(&self) -> Vec<Line<'static>> {
+        let mut lines = Vec::new();
+        let Some(question) = self.seen.progress.asking.as_ref().filter(|_| self.seen.is_running()) else {
+            return lines;
         };
+        let text = self.asked(question);
         let failed =
             matches!(question, Question::Failed { .. } | Question::RollbackFailed | Question::Superseded { .. });
         let sign = if failed { self.sign("✖", "x") } else { "?" };

@@ -613,7 +613,7 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
             (Action::Credentials, _) => plan.options.sending = sending,
             (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
             (Action::Via, _) => {
-                plan.options.via = Some(if plan.is_delegated() { Via::Direct } else { Via::ControlPlane })
+                plan.options.via = Some(if plan.is_delegated() { Via::Direct } else { Via::ControlPlane });
             }
             (Action::Canary, _) => plan.options.care.canary = canary,
             (Action::PullFirst, _) => plan.options.care.pull_first = Some(!pulls),

@@ -55,6 +55,39 @@ pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, St
     admit(screen.request(), model.guard(screen.cluster), &screen.consent()).map_err(|needs| needs[0].to_string())
 }
 
+/// Checks whether the chosen step can change places with its neighbour.
+fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
+    let plan = &screen.shown.plan;
+    let why = if plan.steps.iter().any(|step| step.via.is_some() || step.role().is_some()) {
+        "the database decides the order of this plan"
+    } else if plan.kind == PlanKind::Nodes {
+        "the order of a plan for nodes is fixed"
+    } else if action == Action::MoveUnitUp && screen.at == 0 && plan.steps.len() > 1 {
+        "it is the first unit already"
+    } else if action == Action::MoveUnitDown && screen.at + 1 == plan.steps.len() && screen.at > 0 {
+        "it is the last unit already"
+    } else if screen.at >= plan.steps.len() {
+        "the cursor is on a finding, which has no place in the order"
+    } else {
+        let moves = plan.steps.iter().filter(|step| step.action != StepAction::None).count();
+        return if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) };
+    };
+    Err(Unavailable::Obstacle(why.to_owned()))
+}
+
+/// Checks whether the plan can go through a control plane.
+fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
+    let group = &screen.shown.plan.group;
+    let is_known = || model.clusters[screen.cluster].world.database_report(group).is_some() || screen.is_delegated();
+    if !matches!(screen.goal, Goal::Pins { .. }) {
+        Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
+    } else if group.kind == GroupKind::Database && is_known() {
+        Ok(())
+    } else {
+        Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()))
+    }
+}
+
 /// Checks whether an action is possible on the plan screen.
 pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let plan = &screen.shown.plan;
@@ -75,21 +108,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold => {
             parts::check(model, screen, action)
         }
-        Action::Via if !matches!(screen.goal, Goal::Pins { .. }) => {
-            Err(Unavailable::Obstacle("only an edit of the pins has that choice".to_owned()))
-        }
-        Action::Via
-            if plan.group.kind != GroupKind::Database
-                || (model.clusters[screen.cluster].world.database_report(&plan.group).is_none()
-                    && !screen.is_delegated()) =>
-        {
-            Err(Unavailable::Obstacle("no control plane is known for this group".to_owned()))
-        }
-        Action::MoveUnitDown | Action::MoveUnitUp
-            if plan.steps.iter().any(|step| step.via.is_some() || step.role().is_some()) =>
-        {
-            Err(Unavailable::Obstacle("the database decides the order of this plan".to_owned()))
-        }
+        Action::Via => check_via(model, screen),
         Action::Newest if !matches!(screen.goal, Goal::Redeploy { .. }) => Err(Unavailable::NoRedeploy),
         Action::SavePlan if model.guard(screen.cluster).read_only().is_some() => Err(Unavailable::ReadOnly),
         Action::SavePlan if screen.fresh != Freshness::UpToDate => Err(Unavailable::Stale),
@@ -123,22 +142,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
                 .flatten()
                 .map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
         }
-        Action::MoveUnitDown | Action::MoveUnitUp if plan.kind == PlanKind::Nodes => {
-            Err(Unavailable::Obstacle("the order of a plan for nodes is fixed".to_owned()))
-        }
-        Action::MoveUnitUp if screen.at == 0 && plan.steps.len() > 1 => {
-            Err(Unavailable::Obstacle("it is the first unit already".to_owned()))
-        }
-        Action::MoveUnitDown if screen.at + 1 == plan.steps.len() && screen.at > 0 => {
-            Err(Unavailable::Obstacle("it is the last unit already".to_owned()))
-        }
-        Action::MoveUnitDown | Action::MoveUnitUp if screen.at >= plan.steps.len() => {
-            Err(Unavailable::Obstacle("the cursor is on a finding, which has no place in the order".to_owned()))
-        }
-        Action::MoveUnitDown | Action::MoveUnitUp => {
-            let moves = plan.steps.iter().filter(|step| step.action != StepAction::None).count();
-            if moves > 1 { Ok(()) } else { Err(Unavailable::NothingPlanned) }
-        }
+        Action::MoveUnitDown | Action::MoveUnitUp => check_move(screen, action),
         _ => Ok(()),
     }
 }

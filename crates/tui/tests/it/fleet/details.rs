@@ -17,7 +17,7 @@ use crate::scenario::{self, night, send};
 fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
-        command: Default::default(),
+        command: pinnace_core::swarm::CommandSigns::default(),
         ports: names(&["8080:80/tcp"]),
         mounts: names(&["assets:/srv/assets:ro"]),
         networks: names(&["net1", "net2"]),

@@ -414,7 +414,7 @@ impl Planner<'_> {
         let mut is_blocked = check::blocks(&named, fact, ran);
         match fact.failed() {
             Some(why) if is_blocked && needs_registry => {
-                self.findings.extend(case.each(|_| Some(check::failure(&named, why, ran))))
+                self.findings.extend(case.each(|_| Some(check::failure(&named, why, ran))));
             }
             _ => {
                 let found = check::about_image(&case);

@@ -285,6 +285,10 @@ async fn begin<'a, K: SpecEditor>(
 }
 
 /// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
+#[expect(
+    clippy::too_many_lines,
+    reason = "the order of its checks and writes is the protocol, and reads best in one piece"
+)]
 async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;

@@ -19,7 +19,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// The maximum number of tasks in one event.
 const SHOWN: usize = 12;
 /// The factor on the stuck limit for a wait that may end automatically.
-pub const BY_ITSELF: u32 = 5;
+pub(crate) const BY_ITSELF: u32 = 5;
 
 /// The result of a watch.
 pub enum WatchEnd {

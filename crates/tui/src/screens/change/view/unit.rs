@@ -66,6 +66,12 @@ impl ChangeView<'_> {
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
+        self.below_unit((at, step), word, focus, lines);
+    }
+
+    /// Adds what stands below the line of a step, whose state is shown as `word`.
+    fn below_unit(&self, (at, step): (usize, &StepProgress), word: &str, focus: bool, lines: &mut Vec<Line<'static>>) {
+        let planned = self.seen.plan.and_then(|plan| plan.steps.get(at));
         let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.image()?.comparison_query());
         let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == "held");
         if !step.phases.is_empty() && comparison.is_none() {

@@ -67,14 +67,7 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         desired: health.desired,
         fresh: health.fresh,
         image: clean(service.image()),
-        // The column has room for one word: how far the pin reaches.
-        pin: pin
-            .map(|(key, _)| match key {
-                PinScope::Group => group.kind.as_str().to_owned(),
-                PinScope::Member(name) => clean(name),
-                PinScope::Service(_) => "service".to_owned(),
-            })
-            .or_else(in_spec),
+        pin: pin.map(|(key, _)| reach(group, key)).or_else(in_spec),
         marks,
         is_old: is_old(view.world),
         since: health.since,
@@ -84,6 +77,15 @@ pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&Pin
         membership,
         lines,
         cluster: view.flat.map(clean),
+    }
+}
+
+/// Says in one word how far a pin reaches.
+fn reach(group: &GroupKey, key: &PinScope) -> String {
+    match key {
+        PinScope::Group => group.kind.as_str().to_owned(),
+        PinScope::Member(name) => clean(name),
+        PinScope::Service(_) => "service".to_owned(),
     }
 }
 
