@@ -1,5 +1,5 @@
 //! Everything that can keep a swarm from answering, or from more than that: verb and console tell the states apart, and say what
-//! to do. The tables of `docs/troubleshooting.md` are what they really say.
+//! to do. The tables of `docs/clusters.md` are what they really say.
 
 use std::fmt::Write as _;
 
@@ -170,7 +170,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
         };
         let _ = writeln!(table, "| {name} | {} | {} |", cell(error, "pinnace:"), cell(hint, "hint:"));
     }
-    block("docs/troubleshooting.md", "states", &table);
+    block("docs/clusters.md", "states", &table);
 }
 
 /// Returns what the console knows of a cluster that answers.
@@ -299,7 +299,7 @@ async fn a_cluster_that_answers_says_what_it_cannot_do() {
         });
         let _ = writeln!(table, "| {name} | {text} | {} |", limit.hint());
     }
-    block("docs/troubleshooting.md", "limits", &table);
+    block("docs/clusters.md", "limits", &table);
 }
 
 #[tokio::test(start_paused = true)]
