@@ -75,10 +75,10 @@ fn real_file(text: &str) -> Result<PathBuf, &'static str> {
 #[derive(Clone, Debug, Default, ClapArgs)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
-    /// Pin a member to an image; without MEMBER the whole database or the single service; can be repeated
+    /// Pin a service, or a node of a database, to an image; without MEMBER the whole database or the single service; can be repeated
     #[arg(long = "pin", value_name = "[MEMBER=]REF", value_parser = not_blank)]
     pub pin: Vec<String>,
-    /// Clear the pin of a member; `.` clears the group's own pin; can be repeated
+    /// Clear the pin of a service; `.` clears the group's own pin; can be repeated
     #[arg(long = "unpin", value_name = "MEMBER", value_parser = not_blank)]
     pub unpin: Vec<String>,
     /// Replace the group's pin document with this file; the spec of a pgEdge database (JSON) is converted; `-` is standard input
@@ -122,7 +122,7 @@ pub enum UpdateLevel {
 /// The arguments of `outdated` and `keep`.
 #[derive(Clone, Debug, ClapArgs)]
 pub struct SurveyArgs {
-    /// Only this group, member or service
+    /// Only this group or service
     pub group: Option<String>,
     /// Also ask for what Docker Hub counts as pulls: build times and base images, or the images of each index
     #[arg(long)]
@@ -249,18 +249,18 @@ impl PlanArgs {
     }
 }
 
-/// The reaction to a failed unit.
+/// The reaction to a failed service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum OnFailureArg {
-    /// Roll back every touched unit (default for stacks and services)
+    /// Roll back every touched service (default for stacks and services)
     #[value(alias = "all")]
     RollBackAll,
-    /// Roll back the failed unit (default for databases)
+    /// Roll back the failed service (default for databases)
     #[value(alias = "unit")]
     RollBackUnit,
-    /// Stop, and leave all units in their current state (default for nodes)
+    /// Stop, and leave all services in their current state (default for nodes)
     Stop,
-    /// Update the other units
+    /// Update the other services
     #[value(alias = "go-on")]
     Continue,
 }
@@ -287,19 +287,19 @@ pub struct SharedApplyArgs {
     /// Acknowledgements given in advance
     #[command(flatten)]
     pub ack: AckArgs,
-    /// Apply the other units if errors block some
+    /// Apply the other services if errors block some
     #[arg(long)]
     pub partial: bool,
-    /// Stop after one unit and leave the rest to `resume`
+    /// Stop after one service and leave the rest to `resume`
     #[arg(long)]
     pub step: bool,
-    /// Reaction to a failed unit; a rollback always continues with its other units
+    /// Reaction to a failed service; a rollback always continues with its other services
     #[arg(long, value_enum, value_name = "WHAT")]
     pub on_failure: Option<OnFailureArg>,
-    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a unit is done; default: `settle_seconds` of the configuration, or 10
+    /// Time (`30`, `30s`, `2m`) that tasks have to stay up before a service is done; default: `settle_seconds` of the configuration, or 10
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub settle: Option<u64>,
-    /// Time that a unit may wait without progress before it is stuck; default: `stuck_seconds` of the configuration, or 120
+    /// Time that a service may wait without progress before it is stuck; default: `stuck_seconds` of the configuration, or 120
     #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
     pub stuck: Option<u64>,
     /// Reason for the change, shown in the history
@@ -339,7 +339,7 @@ pub enum Verb {
     /// Show what runs and what is wrong
     #[command(after_help = help::STATUS)]
     Status {
-        /// Show only this group, member or service
+        /// Show only this group or service
         group: Option<String>,
         /// Ask Patroni where its port is not published, by exec or a short job
         #[arg(long)]
@@ -358,12 +358,12 @@ pub enum Verb {
     /// Print every image that runs or that a rollback may need, for clean-ups to spare
     #[command(after_help = help::KEEP)]
     Keep(SurveyArgs),
-    /// Show the logs of a service, a member or a group, merged in time
+    /// Show the logs of a service or a group, merged in time
     Logs(LogsArgs),
     /// Show the pins in force, and which of them decides the image of each service
     #[command(after_help = help::PINS)]
     Pins {
-        /// Show only this group, member or service
+        /// Show only this group or service
         group: Option<String>,
         /// Print the permanent fix: for pgEdge's API, for the stack file, or as a docker command
         #[arg(long, requires = "group", help_heading = "Output")]
@@ -378,7 +378,7 @@ pub enum Verb {
     /// Check the pins and the running images of a group
     #[command(after_help = help::CHECK)]
     Check {
-        /// Group, member or service to check
+        /// Group or service to check
         #[arg(required_unless_present = "explain")]
         group: Option<String>,
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
@@ -397,7 +397,7 @@ pub enum Verb {
     /// Plan an update
     #[command(after_help = help::PLAN)]
     Plan {
-        /// Group, member or service whose pins are edited
+        /// Group or service whose pins are edited
         group: String,
         /// What to change
         #[command(flatten)]
@@ -415,7 +415,7 @@ pub enum Verb {
     /// Plan an update and apply it, or apply a saved plan
     #[command(after_help = help::APPLY)]
     Apply {
-        /// Group, member or service whose pins are edited, or the file of a saved plan; `-` is standard input
+        /// Group or service whose pins are edited, or the file of a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
         group: String,
         /// What to change
@@ -437,7 +437,7 @@ pub enum Verb {
     /// Roll back to what worked before
     #[command(after_help = help::ROLLBACK)]
     Rollback {
-        /// GROUP, GROUP/MEMBER, or the name of a member or a service
+        /// GROUP, GROUP/SERVICE, or the name of a service
         target: String,
         /// Roll back to the state before this change, to this revision, or to this image alone: its text, tag or digest
         #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
@@ -452,7 +452,7 @@ pub enum Verb {
     /// Restart tasks
     #[command(after_help = help::REDEPLOY)]
     Redeploy {
-        /// GROUP, GROUP/MEMBER, or the name of a member or a service
+        /// GROUP, GROUP/SERVICE, or the name of a service
         target: String,
         /// Use the digest that the tag names now, instead of the running one
         #[arg(long)]
@@ -490,7 +490,7 @@ pub enum Verb {
     /// Record images deployed by others, of services that run stably; run it after a deploy, or from cron
     #[command(after_help = help::RECORD)]
     Record {
-        /// Record only this group, member or service
+        /// Record only this group or service
         group: Option<String>,
         /// Keep watching, and record on this machine what happens, as an open console does; ends on SIGTERM
         #[arg(long, conflicts_with = "group")]
@@ -543,6 +543,9 @@ pub enum Verb {
     /// Show what happened: changes, deploys by others, services in trouble, nodes and registries
     #[command(after_help = help::EVENTS)]
     Events(EventsArgs),
+    /// Print a handover in Markdown: what is wrong, what changed by whom and why, and what is still open
+    #[command(after_help = help::REPORT)]
+    Report(ReportArgs),
     /// Show all changes, newest first
     #[command(after_help = help::HISTORY)]
     History {
@@ -570,6 +573,9 @@ pub struct CommonArgs {
     /// Change nothing in the swarm, and write no files but those you ask for
     #[arg(long, global = true)]
     pub read_only: bool,
+    /// Print all of a plan, and each phase of a change with its time
+    #[arg(long, global = true)]
+    pub verbose: bool,
     /// Store of the journal; use `disk` if you may not create configs in the swarm: other managers then do not see it
     #[arg(long, global = true, value_enum, value_name = "WHERE")]
     pub journal: Option<JournalStoreArg>,
@@ -643,7 +649,7 @@ pub struct ConsoleArgs {
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = help::WHY)]
 pub struct WhyArgs {
-    /// GROUP, GROUP/MEMBER, or the name of a member or a service; of a group, its services with pending tasks. Or a node that
+    /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services with pending tasks. Or a node that
     /// was drained or is down: where its tasks went
     pub target: String,
     /// Print JSON
@@ -677,7 +683,7 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = help::LOGS)]
 pub struct LogsArgs {
-    /// GROUP, GROUP/MEMBER, the name of a member or a service, or SERVICE.SLOT for the tasks of one slot
+    /// GROUP, GROUP/SERVICE, the name of a service, or SERVICE.SLOT for the tasks of one slot
     pub target: String,
     /// Start at this time: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970; else with the last lines of each task
     #[arg(long, value_name = "TIME")]
@@ -732,13 +738,13 @@ pub struct ScaleArgs {
 #[group(multiple = false)]
 #[command(next_help_heading = "Target")]
 pub struct ResumeChoice {
-    /// Resume the change: update the remaining units
+    /// Resume the change: update the remaining services
     #[arg(long = "continue")]
     pub forward: bool,
-    /// Roll back every touched unit
+    /// Roll back every touched service
     #[arg(long, alias = "put-back")]
     pub roll_back: bool,
-    /// Close the change, and keep every unit in its current state
+    /// Close the change, and keep every service in its current state
     #[arg(long, alias = "leave")]
     pub keep: bool,
 }
@@ -799,7 +805,7 @@ pub struct InspectArgs {
 /// The arguments of `events`.
 #[derive(Clone, Debug, ClapArgs)]
 pub struct EventsArgs {
-    /// Show only this group, member or service
+    /// Show only this group or service
     #[arg(value_name = "TARGET")]
     pub target: Option<String>,
     /// Show only what happened since then: a duration (`5m`, `2h30m`), a time of day (`03:10`), a date (`2026-12-26 03:10`) or seconds since 1970
@@ -809,6 +815,22 @@ pub struct EventsArgs {
     #[arg(long, short, help_heading = "Output")]
     pub follow: bool,
     /// Print JSON, one event a line
+    #[arg(long, help_heading = "Output")]
+    pub json: bool,
+}
+
+/// The arguments of `report`.
+#[derive(Clone, Debug, ClapArgs)]
+pub struct ReportArgs {
+    /// Cover only this group or service
+    pub group: Option<String>,
+    /// Cover the time since then, written as for `events`; default: 12h
+    #[arg(long, value_name = "WHEN", help_heading = "Output")]
+    pub since: Option<String>,
+    /// Add the last log lines of up to ten services in trouble
+    #[arg(long, help_heading = "Output")]
+    pub logs: bool,
+    /// Print JSON
     #[arg(long, help_heading = "Output")]
     pub json: bool,
 }

@@ -182,6 +182,7 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             journal::repair(stage, yes, ack_cluster.as_deref(), json).await
         }
         Verb::Events(asked) => Box::pin(events::run(stage, &asked)).await,
+        Verb::Report(asked) => Box::pin(past::report::run(stage, &asked)).await,
         Verb::History { what, json } => history::run(stage, what.as_deref(), json).await,
     }
 }

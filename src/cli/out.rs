@@ -132,6 +132,26 @@ impl Out {
         }
     }
 
+    /// Returns the width of the terminal that shows the output; `None` if there is none.
+    pub(super) fn columns(&self) -> Option<usize> {
+        let is_terminal = matches!(self, Self::Standard) && std::io::stdout().is_terminal();
+        is_terminal.then(crossterm::terminal::size)?.ok().map(|(columns, _)| usize::from(columns)).filter(|it| *it > 0)
+    }
+
+    /// Returns the width of a line of prose. Callers within the process lay their lines out themselves.
+    pub(super) fn room(&self) -> usize {
+        if matches!(self, Self::Standard) {
+            self.columns().map_or(PROSE, |columns| columns.min(PROSE))
+        } else {
+            usize::MAX
+        }
+    }
+
+    /// Prints a sentence, and indents the lines that continue it.
+    pub(super) fn paragraph(&self, indent: usize, text: &str) {
+        self.line(&broken(text, self.room(), indent));
+    }
+
     /// Returns whether the output may have colours.
     fn has_colour(&self) -> bool {
         matches!(self, Self::Standard)
@@ -151,15 +171,18 @@ impl Out {
     /// Prints findings in their order, each with its hint.
     pub fn findings(&self, findings: &[Finding]) {
         for finding in findings {
-            self.line(&format!(
-                "{} {}: {}: {}",
-                self.painted(finding.severity),
-                clean(&finding.code),
-                clean(&finding.subject),
-                clean(&finding.message)
-            ));
+            self.paragraph(
+                2,
+                &format!(
+                    "{} {}: {}: {}",
+                    self.painted(finding.severity),
+                    clean(&finding.code),
+                    clean(&finding.subject),
+                    clean(&finding.message)
+                ),
+            );
             if !finding.hint.is_empty() {
-                self.line(&format!("  hint: {}", clean(&finding.hint)));
+                self.paragraph(4, &format!("  hint: {}", clean(&finding.hint)));
             }
         }
     }
@@ -186,49 +209,10 @@ impl Out {
             }
         }
     }
-
-    /// Prints a plan for people. Its time counts `settle` for each step whose tasks have to stay up.
-    pub fn plan(&self, plan: &Plan, settle: Duration) {
-        let active = plan.active().count();
-        let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
-        self.line(&format!("plan {} · {} · {}{time}", plan.id, plan.group, counted(active, "unit")));
-        let (first, others): (Vec<Finding>, Vec<Finding>) = plan.findings.iter().cloned().partition(Finding::leads);
-        self.findings(&first);
-        if let Some(hold) = plan.ends_hold.as_ref().filter(|_| plan.steps.is_empty()) {
-            self.line(&format!("     {}", hold.describe()));
-        }
-        let mut rows = Vec::new();
-        for (at, step) in plan.steps.iter().enumerate() {
-            let to = if step.action == StepAction::None { step.values(short).from } else { edit(step) };
-            let role = step.role().map(|role| role.label().to_owned());
-            let why = role.into_iter().chain(step.reasons.clone()).collect::<Vec<_>>().join("; ");
-            rows.push(vec![
-                format!("{:>3}", at + 1),
-                plan.action_label(step).to_owned(),
-                step.title().to_owned(),
-                step.hosts.clone(),
-                step.describe_effect(),
-                to,
-                why,
-            ]);
-        }
-        for (at, (line, step)) in aligned(&rows).iter().zip(&plan.steps).enumerate() {
-            plan.prelude(at).iter().for_each(|line| self.line(&format!("     {line}")));
-            self.line(line);
-            self.table(&step.parts().iter().map(part).collect::<Vec<_>>());
-        }
-        for step in &plan.steps {
-            self.table(&step.forecast_lines().into_iter().map(forecast).collect::<Vec<_>>());
-        }
-        for (at, step) in plan.steps.iter().enumerate().filter(|(_, step)| !step.notes.is_empty()) {
-            self.line(&format!("{:>3}  {}", at + 1, clean(&step.notes.join(" · "))));
-        }
-        self.findings(&others);
-    }
 }
 
 /// Returns the lines of a table.
-fn aligned(rows: &[Vec<String>]) -> Vec<String> {
+pub(super) fn aligned(rows: &[Vec<String>]) -> Vec<String> {
     let rows: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(|cell| cut(&clean(cell))).collect()).collect();
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let length = |cell: &String| cell.chars().count();
@@ -246,23 +230,35 @@ fn aligned(rows: &[Vec<String>]) -> Vec<String> {
     rows.iter().map(line).collect()
 }
 
-/// Formats a count with its noun: `3 units`.
+/// The most characters in a line of prose.
+const PROSE: usize = 100;
+
+/// Breaks a text at blanks. What stands in backquotes stays in one line, so that it can be copied.
+fn broken(text: &str, room: usize, indent: usize) -> String {
+    let mut is_quoted = false;
+    let words = text.split(|letter| {
+        is_quoted ^= letter == '`';
+        letter == ' ' && !is_quoted
+    });
+    let (mut all, mut used) = (String::new(), 0);
+    for (nth, word) in words.enumerate() {
+        let cells = word.chars().count();
+        if used > indent && used + 1 + cells > room {
+            all.extend(["\n", &" ".repeat(indent)]);
+            used = indent;
+        } else if nth > 0 {
+            all.push(' ');
+            used += 1;
+        }
+        all.push_str(word);
+        used += cells;
+    }
+    all
+}
+
+/// Formats a count with its noun: `3 services`.
 pub fn counted(count: usize, noun: &str) -> String {
     format!("{count} {}", plural(count, noun))
-}
-
-/// Returns a row for the tasks with the same fate, below their node.
-fn forecast(line: ForecastLine) -> Vec<String> {
-    let ForecastLine { fate, tasks, why, .. } = line;
-    let text = if why.is_empty() { tasks } else { format!("{tasks}: {why}") };
-    vec![format!("     {fate}"), text]
-}
-
-/// Returns a row for a part of a rollback, below its step, with the option that decides otherwise.
-fn part(part: &PlannedPart) -> Vec<String> {
-    let flag = if part.is_taken { "--without" } else { "--with" };
-    let option = if part.obstacle.is_some() { String::new() } else { format!(" ({flag} {})", quoted(&part.name())) };
-    vec![format!("     {}", part.word), part.detail.clone(), format!("{}{option}", part.fate())]
 }
 
 /// Returns what a step changes, before and after: its image or another value.

@@ -19,7 +19,12 @@ pub fn reads_each(verb: &Verb) -> bool {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
         Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_none(),
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
-        Verb::Status { .. } | Verb::Why(_) | Verb::History { .. } | Verb::Outdated(_) | Verb::Keep(_) => true,
+        Verb::Status { .. }
+        | Verb::Report(_)
+        | Verb::Why(_)
+        | Verb::History { .. }
+        | Verb::Outdated(_)
+        | Verb::Keep(_) => true,
         _ => false,
     }
 }
@@ -35,6 +40,7 @@ pub fn wants_json(verb: &Verb) -> bool {
         Verb::Outdated(asked) | Verb::Keep(asked) => asked.json,
         Verb::Logs(asked) => asked.json,
         Verb::Events(asked) => asked.json,
+        Verb::Report(asked) => asked.json,
         _ => false,
     }
 }

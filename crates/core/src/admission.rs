@@ -111,7 +111,7 @@ pub enum Need {
     #[error("cluster {0} is protected, and a change needs a reason")]
     Reason(String),
     /// Errors block some steps, and the operator has not agreed to apply the others.
-    #[error("errors block {blocked} {} of {all}", plural(*.blocked, "unit"))]
+    #[error("errors block {blocked} {} of {all}", plural(*.blocked, "step"))]
     Partial {
         /// The number of blocked steps.
         blocked: usize,
@@ -125,13 +125,13 @@ pub enum Need {
     #[error("nothing to do")]
     NothingToDo,
     /// No step is left that could be applied.
-    #[error("errors block every unit")]
+    #[error("errors block every step")]
     AllBlocked,
     /// An error is about the plan as a whole.
     #[error("an error blocks the plan")]
     PlanBlocked,
     /// This many steps have an image that no registry confirms.
-    #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "unit"))]
+    #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "service"))]
     Unverified(usize),
     /// This many warnings are not acknowledged.
     #[error("acknowledge {0} {noun} first", noun = plural(*.0, "warning"))]
@@ -315,7 +315,7 @@ mod tests {
             "stale: db is gone; plan again first",
             "cluster prod is protected",
             "cluster prod is protected, and a change needs a reason",
-            "errors block 1 unit of 2",
+            "errors block 1 step of 2",
         ];
         let blank = Consent { reason: " ".into(), ..Consent::default() };
         assert_eq!(needs(request, WriteProtection::Protected, &blank), expected);

@@ -108,6 +108,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         message: "".into(),
         error: "".into(),
         exit_code: ran.then_some(0),
+        container: None,
         created: Some(Time(NOW.0 - (seconds_ago + before) * 1000)),
         since: Some(Time(NOW.0 - seconds_ago * 1000)),
     }

@@ -11,7 +11,7 @@ use crate::world::World;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameMatchError {
     /// No group, member or service has this name.
-    #[error("no group, member or service `{name}`")]
+    #[error("no group or service `{name}`")]
     Unknown {
         /// The name as it was typed.
         name: String,

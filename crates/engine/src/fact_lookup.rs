@@ -1,6 +1,7 @@
 //! The resolution of queries: the facts that a plan or a check needs, and the loop that plans until no query is
 //! left.
 
+use pinnace_core::checkup::Checkup;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -197,6 +198,10 @@ impl Cluster {
                 let found = Box::pin(self.compare(query, Default::default())).await;
                 learned(FactUpdate::Comparison(query.clone(), found, self.docker.clock().now()))
             }
+            FactQuery::Checkup(task) => {
+                let found = Box::pin(self.checkup(task)).await;
+                learned(FactUpdate::Checkup(task.clone(), found, self.docker.clock().now()))
+            }
             FactQuery::Digest(text) => learned(FactUpdate::Digest(text.clone(), Box::pin(self.digest(text)).await)),
             FactQuery::Signature(query) => {
                 let signed = Box::pin(crate::signatures::signer(self.registry().await, query)).await;
@@ -223,6 +228,18 @@ impl Cluster {
             Ok(value) => Fact::Known { value, at, via },
             Err(why) => Fact::Failed { why, at },
         }
+    }
+
+    /// Reads the health check of a task. One that comes from the image of a task elsewhere is asked of the registry.
+    pub async fn checkup(&self, task: &str) -> Checkup {
+        let mut found = self.docker.health_of(task).await;
+        if let Some(image) = ImageRef::parse(&found.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())
+            && let Some(digest) = &image.digest
+            && let Ok(about) = tokio::time::timeout(PATIENCE, self.image_info(&image.by_digest(digest))).await
+        {
+            found.test = about.known().map(|about| about.config.health.clone()).unwrap_or_default();
+        }
+        Checkup::new(&found.test, found.last, &found.variables)
     }
 
     /// Reads the details of an image, given as `repository@digest`.

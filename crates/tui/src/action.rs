@@ -28,7 +28,7 @@ actions! {
     Rollback, "rollback", "roll back", "Opens the plan that rolls back to what ran before; while a change runs, rolls it back at once.";
     Candidates, "candidates", "earlier images", "Lists what this service can be rolled back to: its revisions, the images it ran, and tags of its repository.";
     Why, "why", "why pending", "Shows why a task of this service is pending, node by node, and what would help.";
-    Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this member.";
+    Pins, "pins", "pins", "Opens the pins of this group, with the cursor on this service.";
     PickImage, "pick-image", "change image", "Lists the tags to change the image of this service to, the newest like it first; the picked one opens the plan that pins it.";
     Plan, "plan", "plan", "Opens the plan for the edited pins.";
     ToPin, "to-pin", "to pin", "Opens the plan that undoes drift: it updates the services back to their pins.";
@@ -44,7 +44,8 @@ actions! {
     Open, "open", "open", "Opens the selected row, or confirms the choice.";
     Logs, "logs", "logs", "Shows the logs of the selected task, service or group.";
     History, "history", "history", "Shows the changes by all operators: those of the service or group that this screen is about, else those of the whole cluster.";
-    Timeline, "timeline", "timeline", "Shows the events of this cluster: changes, deploys by others, services in trouble, nodes and registries.";
+    Timeline, "timeline", "all events", "Shows the history with all events: changes, deploys by others, services in trouble, nodes and registries.";
+    Report, "report", "handover report", "Shows and copies a handover in Markdown: what is wrong, what changed, and what is still open.";
     Filter, "filter", "filter", "Shows only the rows that match the typed text.";
     ClearFilter, "clear-filter", "clear filter", "Removes the marks, else the filter; a screen without either closes.";
     SortNext, "sort-next", "sort", "Sorts the services, or the focused nodes, by the next column, such as name or age; after the last one, trouble first again.";
@@ -65,9 +66,9 @@ actions! {
     WholeDeploy, "whole-deploy", "whole deploy", "Adds the healthy services that were deployed with the failing ones to this rollback, or leaves them out again.";
     AllAtOnce, "all-at-once", "all at once", "Switches between replacing all bad tasks of a service together, never those of a database, and its rollback policy.";
     Values, "values", "values", "Shows the values of the parts of this rollback, read from the engine now; they are never recorded or copied.";
-    StepMode, "step-mode", "pause per unit", "Switches between pauses after each unit and no pauses.";
-    MoveUnitDown, "move-unit-down", "move down", "Moves this unit after the next one.";
-    MoveUnitUp, "move-unit-up", "move up", "Moves this unit before the previous one.";
+    StepMode, "step-mode", "pause after each", "Switches between pauses after each service and no pauses.";
+    MoveUnitDown, "move-unit-down", "move down", "Moves this service after the next one.";
+    MoveUnitUp, "move-unit-up", "move up", "Moves this service before the previous one.";
 
     Credentials, "credentials", "use my login", "Switches between the credentials stored in the services and your own.";
     StartFirst, "start-first", "set start-first", "Switches between the services' own update order and starting new tasks before old ones stop.";
@@ -90,8 +91,8 @@ actions! {
     SaveLog, "save-log", "save", "Saves the shown lines to a file, with time and task.";
 
     // A running change, or one left unfinished.
-    ContinuePastFailure, "continue-past-failure", "continue", "Continues with the other units after one failed.";
-    Stop, "stop", "stop after unit", "Stops after the current unit; press it again to detach from the change at once.";
+    ContinuePastFailure, "continue-past-failure", "continue", "Continues with the other services after one failed.";
+    Stop, "stop", "stop after this", "Stops after the current service; press it again to detach from the change at once.";
     ResumeContinue, "resume-continue", "finish", "Resumes an unfinished change.";
     ResumeRollBack, "resume-roll-back", "roll back", "Rolls back the services that an unfinished change updated.";
     ResumeKeep, "resume-keep", "keep as is", "Closes an unfinished change and keeps all services as they are.";

@@ -91,7 +91,7 @@ const WIDE: u16 = 100;
 const BESIDE: u16 = 110;
 
 /// The least width at which clusters and nodes have a separate pane although the details stand beside the list.
-const WIDE_BESIDE: u16 = 140;
+const WIDE_BESIDE: u16 = 160;
 
 /// The width that the list keeps beside the details: with less, it loses the words of the states.
 const LIST: u16 = 74;

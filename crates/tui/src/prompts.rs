@@ -17,6 +17,21 @@ pub struct TextDialog {
     pub lines: Vec<String>,
     /// The first line shown, counted after wrapping.
     pub top: usize,
+    /// What the key for copying copies here.
+    pub copy: Option<Copyable>,
+}
+
+impl TextDialog {
+    pub(crate) fn new(title: String, lines: Vec<String>) -> Self {
+        Self { title, lines, top: 0, copy: None }
+    }
+}
+
+/// A text for the clipboard, and what it is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Copyable {
+    pub what: String,
+    pub text: String,
 }
 
 /// The purpose of an input line.

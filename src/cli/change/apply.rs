@@ -1,5 +1,6 @@
 //! `pinnace apply`, `rollback` and `redeploy`: plan a change and apply it.
 
+use super::{plan_text, progress_text};
 use std::path::Path;
 use std::time::Duration;
 
@@ -125,7 +126,7 @@ pub async fn carry_out(
 ) -> Result<Exit, Failure> {
     let plan = &drawn.draft.plan;
     if !json {
-        session.out.plan(plan, planning::settle(session, how.settle));
+        plan_text::print(&session.out, plan, planning::settle(session, how.settle), session.is_verbose);
     }
     if plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         if json {
@@ -192,12 +193,12 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let running = tokio::spawn(execute(session.cluster.clone(), start, options, control));
     let signals = tokio::spawn(stop_on_signal(session.out.clone(), orders));
     let mut progress = Progress::new(plan.steps.len());
-    let mut tell = EventPrinter::default();
-    while let Some(event) = events.recv().await {
-        progress.apply(&event);
-        if !json {
-            tell.event(&session.out, plan, &event, &progress);
+    if json {
+        while let Some(event) = events.recv().await {
+            progress.apply(&event);
         }
+    } else {
+        progress_text::print(session, plan, planning::settle(session, how.settle), &mut events, &mut progress).await;
     }
     signals.abort();
     let outcome = running.await.map_err(|error| Failure {
@@ -242,7 +243,7 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
         })
     };
     let signal = next().await;
-    out.note("stopping after the current unit: the engine cannot stop within a service. A second signal detaches from the change at once");
+    out.note("stopping after the current service: the engine cannot stop within a service. A second signal detaches from the change at once");
     let _ = orders.send(SentCommand { command: OperatorCommand::Stop, signal, is_last: true });
     let signal = next().await;
     let _ = orders.send(SentCommand { command: OperatorCommand::Detach, signal, is_last: true });
@@ -268,12 +269,6 @@ fn checked(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
         .collect()
 }
 
-/// Prints the new tasks of a hold beside the old ones.
-pub fn compare(out: &Out, comparison: &Comparison) {
-    comparison.lines().for_each(|line| out.line(&format!("    {line}")));
-    comparison.last_lines.iter().for_each(|line| out.line(&format!("    new task: {line}")));
-}
-
 /// Lists the notes of all steps, for JSON.
 fn notes(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     let steps = plan.steps.iter().zip(&progress.steps);
@@ -287,19 +282,9 @@ fn steps(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
     let steps = units.flat_map(|(unit, progress)| progress.steps().into_iter().map(move |step| (unit, step)));
     let told = |(unit, (phase, at, took)): (&Step, (StepPhase, Time, Option<Duration>))| {
         let seconds = took.map(|took| took.as_secs_f64());
-        serde_json::json!({ "service": unit.name, "step": phase.label(), "at": at, "seconds": seconds })
+        serde_json::json!({ "service": unit.name, "step": phase.as_str(), "at": at, "seconds": seconds })
     };
     steps.map(told).collect()
-}
-
-/// Formats a step's steps for people: ` (check 0.0 s, update 0.1 s, converge 6.2 s)`; empty while a step is running.
-fn took(step: &StepProgress) -> String {
-    let steps: Vec<_> = step.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
-    let text = |(phase, took): &(StepPhase, Duration)| format!("{} {:.1} s", phase.label(), took.as_secs_f64());
-    match steps.into_iter().collect::<Option<Vec<_>>>() {
-        Some(steps) if !steps.is_empty() => format!(" ({})", steps.iter().map(text).collect::<Vec<_>>().join(", ")),
-        _ => String::new(),
-    }
 }
 
 fn label(outcome: &RunOutcome) -> &'static str {
@@ -367,61 +352,5 @@ fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcom
                 "what next: `pinnace resume {change}{cluster}` lists how to go on: --continue, --roll-back or --keep"
             ));
         }
-    }
-}
-
-/// The printer of events; it repeats the reason for waiting only when that changes.
-#[derive(Default)]
-struct EventPrinter {
-    waits: String,
-}
-
-impl EventPrinter {
-    fn event(&mut self, out: &Out, plan: &Plan, event: &ChangeEvent, progress: &Progress) {
-        let name = |unit: usize| plan.steps.get(unit).map_or("", |unit| unit.name.as_str());
-        let text = match &event.kind {
-            ChangeEventKind::Begun { seq, by, .. } => format!("change {seq} of {}, by {by}", plan.group),
-            ChangeEventKind::Unit { unit, state } => {
-                let took = progress.steps.get(*unit).map(took).unwrap_or_default();
-                format!("{}: {}{took}", name(*unit), state.label())
-            }
-            ChangeEventKind::Phase { unit, phase, .. } => format!("{}: {} …", name(*unit), phase.label()),
-            ChangeEventKind::Tasks { unit, waits, .. } => {
-                if *waits == self.waits || waits.is_empty() {
-                    return;
-                }
-                self.waits.clone_from(waits);
-                format!("{}: waiting: {waits}", name(*unit))
-            }
-            ChangeEventKind::Failed { unit, why, hint } => {
-                format!("{}: failed: {why}\n          hint: {hint}", name(*unit))
-            }
-            ChangeEventKind::Trouble { text } if text.is_empty() => return,
-            ChangeEventKind::Trouble { text }
-                if plan.ends_hold.as_ref().is_some_and(|hold| text.contains(&hold.describe())) =>
-            {
-                format!("{text} …")
-            }
-            ChangeEventKind::Trouble { text } => format!("problem: {text}"),
-            ChangeEventKind::Noted { unit, text } => format!("{}: note: {text}", name(*unit)),
-            ChangeEventKind::Logged { unit, text } => format!("{}: control plane: {text}", name(*unit)),
-            ChangeEventKind::Checked { unit, text } => format!("{}: {text}", name(*unit)),
-            ChangeEventKind::Hold { unit, state } if state.is_released() => format!("{}: released", name(*unit)),
-            ChangeEventKind::Asked { question: Question::Held { unit } }
-                if let Some(comparison) = &progress.steps[*unit].comparison =>
-            {
-                out.line(&format!("{}  {}: held", event.at.clock(0), name(*unit)));
-                return compare(out, comparison);
-            }
-            ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return,
-            ChangeEventKind::Asked { .. }
-            | ChangeEventKind::Withdrawn
-            | ChangeEventKind::Hold { .. }
-            | ChangeEventKind::Compared { .. } => return,
-            ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
-            ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
-            ChangeEventKind::Ended { text, .. } => text.clone(),
-        };
-        out.line(&format!("{}  {}", event.at.clock(0), text));
     }
 }

@@ -144,7 +144,7 @@ fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>)
     let known = || format!("choose one of: {}", first_names(&members(group, world)));
     match member.as_deref() {
         None if group.kind == GroupKind::Stack => {
-            Err(usage(format!("{group} has one image for each service: name a member, `--pin MEMBER=REF`"), known()))
+            Err(usage(format!("{group} has one image for each service: name one, `--pin SERVICE=REF`"), known()))
         }
         None => Ok(PinScope::Group),
         Some(member) => pins::key_for(world, group, member)

@@ -1,5 +1,6 @@
 //! The plan of a verb: created from a goal and options or read from a file, then shown or saved.
 
+use super::plan_text;
 use std::path::Path;
 use std::time::Duration;
 
@@ -96,11 +97,13 @@ impl PlanWithInput {
         }
         if out.is_some_and(is_standard_stream) {
             // The output is the saved plan alone.
-            session.out.to_notes(|out| out.plan(&self.draft.plan, settle(session, seconds)));
+            session
+                .out
+                .to_notes(|out| plan_text::print(out, &self.draft.plan, settle(session, seconds), session.is_verbose));
         } else if json {
             session.out.json(&self.draft.plan);
         } else {
-            session.out.plan(&self.draft.plan, settle(session, seconds));
+            plan_text::print(&session.out, &self.draft.plan, settle(session, seconds), session.is_verbose);
         }
         let errors = self.draft.plan.count(Severity::Error) > 0;
         if let Some(file) = out {

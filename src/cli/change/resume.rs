@@ -94,7 +94,7 @@ async fn offer_with_hold(session: &Session, entry: &ChangeEntry, record: &Change
         }
         Some((step, _)) => {
             let comparison = session.cluster.compare(&step.comparison_query(), Default::default()).await;
-            comparison.inspect(|one| apply::compare(&session.out, one));
+            comparison.inspect(|one| super::progress_text::compare(&session.out, one));
         }
         None => {}
     }

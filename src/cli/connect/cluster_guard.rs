@@ -90,7 +90,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
             ("read where the image is known to be; add `--unverified` to go on without its registry", Exit::Choice)
         }
         _ if roles_unknown && !how.step => (
-            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each member",
+            "read the warnings; add `--ack` to acknowledge them, and `--step` to pause after each service",
             Exit::Choice,
         ),
         _ => ("read the warnings; add `--ack` to acknowledge them", Exit::Choice),

@@ -67,6 +67,8 @@ pub struct Session {
     pub guard: WriteProtection,
     /// The destination of the output.
     pub out: Out,
+    /// Set by `--verbose`.
+    pub is_verbose: bool,
     /// The handle of the cluster.
     pub cluster: Cluster,
     /// The state folder; `None` if there is none.
@@ -122,7 +124,16 @@ impl Session {
                 };
                 let read_only = stage.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
                 let (out, guard) = (stage.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
-                Ok(Self { name: choice.name, guard, out, cluster, state: Some(state), versions, config })
+                Ok(Self {
+                    name: choice.name,
+                    guard,
+                    out,
+                    is_verbose: stage.common.verbose,
+                    cluster,
+                    state: Some(state),
+                    versions,
+                    config,
+                })
             }
         }
     }
@@ -169,7 +180,7 @@ impl Session {
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self { name, guard, out, cluster, state, versions, config })
+        Ok(Self { name, guard, out, is_verbose: stage.common.verbose, cluster, state, versions, config })
     }
 
     /// Reads the whole swarm once.

@@ -12,7 +12,7 @@ use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
 /// Asks the databases of the chosen groups, and warns of those that do not answer.
-pub(super) async fn read(
+pub async fn read(
     session: &Session,
     world: &mut World,
     is_chosen: impl Fn(&GroupKey) -> bool,

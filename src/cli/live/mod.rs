@@ -1,6 +1,6 @@
 //! The verbs that show what runs now.
 
-mod databases;
+pub(super) mod databases;
 pub(super) mod logs;
 pub(super) mod node_conditions;
 pub(super) mod returned;

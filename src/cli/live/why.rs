@@ -4,6 +4,7 @@ use super::node_conditions;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
+use pinnace_core::checkup;
 use pinnace_core::history::{TargetSearch, way_back};
 use pinnace_core::id::NodeId;
 use pinnace_core::name_list::plural;
@@ -42,7 +43,10 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
     let is_named = matches!(scope, Scope::Service(_)) || world.members(&group).count() == 1;
     let is_pending = |world: &World, service: &Service| waits_for_placement(world, &service.id);
     let services = world.members(&group).filter(|service| scope.holds(service));
-    let services: Vec<Service> = services.filter(|service| is_named || is_pending(&world, service)).cloned().collect();
+    let services: Vec<Service> = services
+        .filter(|service| is_named || is_pending(&world, service) || checkup::suspect(&world, service).is_some())
+        .cloned()
+        .collect();
     for service in services.iter().filter(|service| is_pending(&world, service)).cloned().collect::<Vec<_>>() {
         learn_target(&session, &mut world, &group, &service).await?;
         // Without their names, networks are named by their ids.
@@ -50,8 +54,11 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
     let diagnosed: Vec<_> = services.iter().map(|service| (service, diagnose(&world, service))).collect();
+    let checks =
+        futures_util::future::join_all(services.iter().map(|service| health_check(&session, &world, service))).await;
     if json {
-        let services = diagnosed.iter().map(|(service, found)| view(service, found)).collect();
+        let services =
+            diagnosed.iter().zip(&checks).map(|((service, found), check)| view(service, found, check)).collect();
         session.out.json(&WhyOutput { services, node: None });
     } else if diagnosed.is_empty() {
         session.out.line(&format!("{group}: no task waits for a node"));
@@ -61,10 +68,21 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
                 session.out.line("");
             }
             text(&session.out, &world, service, found);
+            for (label, text) in &checks[at] {
+                session.out.line(&format!("  {label:<7} {text}"));
+            }
         }
     }
     let pending = diagnosed.iter().any(|(_, found)| !found.pending.is_empty() || found.has_no_node);
     Ok(if pending { Exit::Trouble } else { Exit::Done })
+}
+
+/// Returns the lines about the health check that may explain a service's trouble.
+async fn health_check(session: &Session, world: &World, service: &Service) -> Vec<(&'static str, String)> {
+    match checkup::suspect(world, service) {
+        Some(task) => session.cluster.checkup(&task.id).await.lines(world, task),
+        None => Vec::new(),
+    }
 }
 
 /// Prints what became of the tasks of a node that was drained or is down; exit code 1 if services lack something since.
@@ -167,7 +185,7 @@ fn text(out: &Out, world: &World, service: &Service, found: &PlacementDiagnosis)
     }
 }
 
-fn view(service: &Service, found: &PlacementDiagnosis) -> PendingService {
+fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)]) -> PendingService {
     let pending = found.pending.iter().map(|reason| PendingSentence {
         tasks: reason.tasks,
         engine: reason.engine.clone(),
@@ -199,7 +217,12 @@ fn view(service: &Service, found: &PlacementDiagnosis) -> PendingService {
         group: GroupKey::of(service).to_string(),
         pending: pending.collect(),
         nodes: nodes.collect(),
-        notes: found.notes.clone(),
+        notes: found
+            .notes
+            .iter()
+            .cloned()
+            .chain(check.iter().map(|(label, text)| format!("{label}: {text}")))
+            .collect(),
         remedies: remedies.collect(),
     }
 }

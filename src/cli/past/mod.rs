@@ -4,4 +4,5 @@ pub(super) mod events;
 pub(super) mod history;
 pub(super) mod journal;
 pub(super) mod record;
+pub(super) mod report;
 pub(super) mod rollback_candidates;

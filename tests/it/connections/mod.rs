@@ -1,6 +1,7 @@
 //! Engines and what they answer, over each transport.
 
 mod cut_off_leader;
+mod health_checks;
 mod image_search;
 mod logs;
 mod service_states;

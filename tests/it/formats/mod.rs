@@ -3,4 +3,5 @@
 mod compatibility;
 pub(crate) mod docs;
 mod fuzz;
+mod manual;
 mod samples;

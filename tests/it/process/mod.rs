@@ -2,7 +2,7 @@
 
 mod completion;
 mod docker_habits;
-mod machine;
+pub mod machine;
 mod program_log;
 mod read_only;
 mod saved_files;

@@ -33,7 +33,7 @@ fn what_is_wrong_on_arrival_goes_back_by_two_keys() {
             && text.contains("R roll back to")
     });
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("plan is up to date"));
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("up to date"));
     terminal.choose("apply");
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
     terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
@@ -87,7 +87,7 @@ fn there_and_back(size: (u16, u16)) {
     let wrong = |text: &str| text.contains("1 of 28") && text.contains(", exit 1");
     reader.terminal.wait("what is wrong, with its error", SOON, wrong);
     reader.choose("roll back to");
-    reader.terminal.wait("the plan", SOON, |text| text.contains("plan is up to date"));
+    reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
     reader.choose("apply");
     reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
     reader.terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
@@ -101,7 +101,7 @@ fn there_and_back(size: (u16, u16)) {
         reader.terminal.press("j");
     }
     reader.choose("undo this change");
-    reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("plan is up to date"));
+    reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("up to date"));
     let text = reader.terminal.text();
     assert!(text.contains("ebug-1"), "{text}");
     if text.contains("warning") {
@@ -191,7 +191,7 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     let (mut terminal, _folder) = demo((120, 40));
     terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("plan is up to date"));
+    terminal.wait("the plan back", SOON, |text| text.contains("up to date"));
     terminal.choose("apply");
     storm(&mut terminal, &["j", "k"], (100, 30));
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
@@ -205,7 +205,7 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     let (mut terminal, _folder) = demo((120, 40));
     terminal.wait("the first screen", SOON, |text| text.contains("R roll back to"));
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("plan is up to date"));
+    terminal.wait("the plan back", SOON, |text| text.contains("up to date"));
     terminal.choose("apply");
     terminal.wait("the change", SOON, |text| text.contains("stop after unit"));
     terminal.press("\u{3}");

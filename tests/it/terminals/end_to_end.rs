@@ -30,7 +30,7 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.press("\x1b");
     terminal.wait("reading again", SOON, |text| text.contains("P plan"));
     terminal.press("P");
-    terminal.wait("the plan", SOON, |text| text.contains("plan is up to date"));
+    terminal.wait("the plan", SOON, |text| text.contains("up to date"));
 }
 
 #[test]
@@ -95,7 +95,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     });
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("plan is up to date"));
+    terminal.wait("the plan back", SOON, |text| text.contains("rollback  ") && text.contains("up to date"));
     terminal.press("s");
     terminal.choose("apply");
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));
@@ -125,7 +125,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
     terminal.filter(&group.name, |text| text.contains("3 shown") && text.contains("3/3"));
     terminal.press("gg");
     terminal.press("R");
-    terminal.wait("the plan back", SOON, |text| text.contains("plan is up to date") && text.contains("3 services"));
+    terminal.wait("the plan back", SOON, |text| text.contains("up to date") && text.contains("3 services"));
     terminal.choose("apply");
     wait_for("the claim", 10, || (!group.slots().is_empty()).then_some(()));
     terminal.leave_unread(true);

@@ -27,7 +27,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.wait("the fleet", SOON, |text| text.contains("R roll back to"));
     console.resize((110, 35));
     console.press("R");
-    console.wait("the plan", SOON, |text| text.contains("plan is up to date"));
+    console.wait("the plan", SOON, |text| text.contains("up to date"));
     let last = console.text();
     // Each frame is in the file as soon as it was drawn.
     console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("EFFECT"));
@@ -97,7 +97,7 @@ fn a_full_disk_ends_recording_and_log_and_the_console_goes_on() {
     console.press("\u{1b}");
     console.wait("the fleet", SOON, |text| !text.contains("program.log") && text.contains("R roll back to"));
     console.press("R");
-    console.wait("the plan", SOON, |text| text.contains("plan is up to date"));
+    console.wait("the plan", SOON, |text| text.contains("up to date"));
     console.press("\u{3}");
     assert_eq!(console.end(SOON), 0);
     console.assert_given_back();

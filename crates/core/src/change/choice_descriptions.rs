@@ -69,8 +69,11 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             steps.reverse();
             let bring = (!steps.is_empty()).then(|| listed(Direction::Forward, &steps, offered));
             let parts: Vec<String> = bring.into_iter().chain(stop).collect();
-            let rest =
-                if parts.is_empty() { "end the change: no unit is left".to_owned() } else { parts.join(", then ") };
+            let rest = if parts.is_empty() {
+                "end the change: nothing is left to do".to_owned()
+            } else {
+                parts.join(", then ")
+            };
             match past.and_then(|at| plan.steps.get(at)) {
                 Some(step) => format!("keep {} as is, and {rest}", step.short_name()),
                 None => rest,
@@ -88,7 +91,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             } else if back.is_empty() {
                 let is_image =
                     plan.active().all(|(_, step)| step.image().is_some_and(|image| image.restore().is_none()));
-                format!("end the change: no unit has the new {}", if is_image { "image" } else { "value" })
+                format!("end the change: nothing has the new {}", if is_image { "image" } else { "value" })
             } else if plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)) {
                 format!("{}; what moved away stays there", listed(Direction::Back, &back, offered))
             } else {
@@ -289,12 +292,12 @@ mod tests {
                 "p-",
                 &[0][..],
                 &[][..],
-                ["ask about n1, which another client changed", "end the change: no unit has the new image"],
+                ["ask about n1, which another client changed", "end the change: nothing has the new image"],
             ),
             ("p-", &[1], &[], ["bring n1 to 6, then ask about n2, which another client changed", "return n1 to 5"]),
-            ("p-", &[], &[0], ["bring n1, n2 to 6", "end the change: no unit has the new image"]),
+            ("p-", &[], &[0], ["bring n1, n2 to 6", "end the change: nothing has the new image"]),
             ("dp", &[], &[1], ["bring n2 to 6", "return n1 to 5 (was failing)"]),
-            ("d-", &[], &[0], ["bring n2 to 6", "end the change: no unit has the new image"]),
+            ("d-", &[], &[0], ["bring n2 to 6", "end the change: nothing has the new image"]),
             ("U-", &[], &[0], ["bring n2 to 6", "keep every service as is, and end the change"]),
             // Another client made the update: the change passes that service.
             ("--", &[0], &[0], ["bring n1, n2 to 6", "keep every service as is, and end the change"]),
@@ -378,11 +381,11 @@ mod tests {
             ),
             (
                 vec![there, (2, 48, "running", "dd", "6", "7")],
-                ["end the change: no unit is left", "return n1, n2 to 6 (ran at least 2d)"],
+                ["end the change: nothing is left to do", "return n1, n2 to 6 (ran at least 2d)"],
             ),
             (
                 vec![(1, 0, "running", "--", "5", "6")],
-                ["bring n1, n2 to 6", "end the change: no unit has the new image"],
+                ["bring n1, n2 to 6", "end the change: nothing has the new image"],
             ),
         ] {
             assert_eq!(offers(&changes), wanted, "{changes:?}");

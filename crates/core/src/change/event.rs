@@ -41,8 +41,17 @@ impl StepPhase {
     /// All phases, in order of execution.
     pub const ALL: [Self; 5] = [Self::Verify, Self::Check, Self::Update, Self::Converge, Self::Settle];
 
-    /// Returns the phase's name in lower case, for display.
+    /// Returns the operator's word for the phase.
     pub fn label(self) -> &'static str {
+        match self {
+            Self::Converge => "starting",
+            Self::Settle => "watching",
+            other => other.as_str(),
+        }
+    }
+
+    /// Returns the phase's word in JSON.
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Verify => "verify",
             Self::Check => "recheck",
@@ -149,13 +158,13 @@ pub enum Question {
 impl Question {
     /// Describes the question for other clients, as the slot's summary line with the prefix [`WAITS`].
     pub fn describe(&self, plan: &Plan) -> String {
-        let name = |unit: &usize| plan.steps.get(*unit).map_or("a unit", |unit| unit.name.as_str());
+        let name = |unit: &usize| plan.steps.get(*unit).map_or("a service", |unit| unit.name.as_str());
         let text = match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
             Self::Superseded { unit } => format!("another client changed {}", name(unit)),
             Self::RollbackFailed => "not every service could be rolled back".to_owned(),
             Self::Stopped => "the change is stopped".to_owned(),
-            Self::StepPause => "continue with the next unit?".to_owned(),
+            Self::StepPause => "continue with the next step?".to_owned(),
             Self::Held { unit } => {
                 format!("{}{}", name(unit).chars().take(100).collect::<String>(), crate::journal::HELD)
             }

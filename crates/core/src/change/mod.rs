@@ -1,6 +1,7 @@
 //! The model of a change, which is a plan that is being applied. Its events fold into its progress; plan
 //! and progress decide the next step.
 
+mod advance;
 mod choice_descriptions;
 mod comparison;
 mod conflict_descriptions;
@@ -15,6 +16,7 @@ mod service_observation;
 mod verdict;
 
 pub use crate::journal::HoldState;
+pub use advance::{ChangeAdvance, WHOLE};
 pub use choice_descriptions::{CommandContext, contradiction_note, offer};
 pub use comparison::{Comparison, ComparisonQuery, LogCount, Side, describe_spread};
 pub use conflict_descriptions::{MEDDLED, OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};

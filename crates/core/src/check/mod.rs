@@ -203,6 +203,7 @@ pub(crate) fn is_answered(want: &FactQuery, facts: &Facts) -> bool {
         FactQuery::Login(host) => facts.login(host).answered(),
         FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => facts.exists(want).answered(),
         FactQuery::Comparison(query) => facts.comparison(query).is_some(),
+        FactQuery::Checkup(task) => facts.checkup(task).is_some(),
         FactQuery::Database(query) => facts.database(query).is_some(),
         FactQuery::Tasks(_)
         | FactQuery::Record(_)

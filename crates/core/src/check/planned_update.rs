@@ -243,18 +243,16 @@ fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option
     }
     let (owner, hint) = match group.kind {
         GroupKind::Database => (
-            "the pgEdge control plane replaces this image the next time it updates the database",
-            "set `orchestrator_opts.swarm.image` in the database's full spec (control plane 0.10 or later) to keep the change",
+            "the pgEdge control plane replaces this image at its next update of the database",
+            "`Y` in the console copies the `orchestrator_opts.swarm.image` for its spec".to_owned(),
         ),
         GroupKind::Stack => (
-            "the next `docker stack deploy` replaces this image with the one in the stack file, unless it runs with \
-             `--resolve-image changed` or `never` and the file's image is unchanged",
-            "set `image:` in the stack file to keep the change",
+            "the next `docker stack deploy` may bring back the stack file's image",
+            format!("`pinnace pins {} --write FILE` makes the change last", crate::sanitize::quoted(&group.name)),
         ),
         GroupKind::Service | GroupKind::Nodes => return None,
     };
     let managed = service.label(COMPONENT).is_some() || service.label(STACK_IMAGE).is_some();
-    let hint = format!("{hint}: `Y` in the console copies what to write there");
     managed.then(|| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), owner).hint(hint))
 }
 

@@ -8,6 +8,7 @@
 mod pgedge;
 mod replicas;
 
+use crate::swarm::STACK_IMAGE;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -104,6 +105,29 @@ pub fn lasting_images<'a>(
     let input = FixInput::in_force(of, doc, world, facts);
     let kept = world.members(of.0).filter(|service| of.1.holds(service)).filter_map(|service| input.kept(service).ok());
     kept.map(|one| (one.service, one.image.text)).collect()
+}
+
+/// Returns the services whose owner is not known to keep what a pin or a rollback gave them, each with that in words.
+pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a Service, String)> {
+    let history = world.history(group);
+    let owner = match group.kind {
+        GroupKind::Stack if history.newest().is_some() => "the stack file",
+        GroupKind::Database if history.newest().is_some() => "the database's spec",
+        _ => return Vec::new(),
+    };
+    let (doc, mut restored) =
+        (pins::read(history.pins().ok().flatten().unwrap_or_default()), returned::restored(world, group));
+    let temporary = |service: &'a Service| {
+        let Restored { image, mut parts } = restored.remove(&service.id).unwrap_or_default();
+        let owned = world.managed(group).and_then(|managed| managed.layout.pin(service)).or(service.label(STACK_IMAGE));
+        let is_owned = owned.is_some_and(|text| crate::image::is_named(text, service.image()));
+        // A rollback may restore the label by which a stack names its image, too.
+        if image.is_some() || (doc.effective(group, service).is_some() && !is_owned) {
+            parts.insert(0, crate::image::short(service.image()));
+        }
+        (!parts.is_empty()).then(|| (service, format!("{} lasts only if {owner} gets it too", parts.join(" · "))))
+    };
+    world.members(group).filter_map(temporary).collect()
 }
 
 /// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.

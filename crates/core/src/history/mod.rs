@@ -5,6 +5,7 @@ mod candidates;
 mod deploy_origin;
 pub mod drift;
 mod edit_description;
+mod episodes;
 mod evidence;
 pub mod external_deploy_detection;
 mod external_event_detection;
@@ -31,6 +32,7 @@ pub use candidates::{
 pub(crate) use deploy_origin::deploy_origin;
 pub use edit_description::describe_edits;
 pub(crate) use edit_description::{field_word, join_parts, part_words};
+pub use episodes::{Episode, episodes};
 pub use evidence::{ImageEvidence, RunVerdict, evidence, failed_here};
 pub(crate) use evidence::{claimed_by, is_known_beside_journal};
 pub(crate) use evidence::{did_run, last_healthy, ran_here, run_time};

@@ -3,6 +3,7 @@
 //! `plan` is total and pure: equal inputs give an equal plan. Missing information comes back as
 //! [`FactQuery`](crate::registry::FactQuery)s; a draft with wants cannot be applied.
 
+mod brief;
 mod concurrent_changes;
 mod control_plane;
 mod database_members;
@@ -21,6 +22,7 @@ mod steps;
 mod stored;
 mod summary;
 
+pub use brief::Remark;
 pub use concurrent_changes::{Interference, may_touch};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;

@@ -1,10 +1,11 @@
 //! Which steps pull first, have a canary and are probed; and the end of a hold that stands in a plan's way.
 
 use super::EndedHold;
+use super::Remark;
 use super::goal::Scope;
 use super::planner::Planner;
 use super::steps::image::care::{Canary, Care, Pull};
-use super::steps::image::notes::policy_note;
+use super::steps::image::notes::{policy_note, unchecked_risk};
 use super::{Plan, PlanKind, Step, StepAction};
 use crate::change::{PROBE_LABEL, Probe};
 use crate::finding::{Code, Finding, Severity};
@@ -96,6 +97,12 @@ impl Planner<'_> {
                 let note = policy_note(service, step.effect.restarts);
                 step.notes.retain(|other| Some(other) != note.as_ref());
             }
+            if canary.is_none()
+                && self.kind != PlanKind::Rollback
+                && step.image().is_some_and(|image| !image.keeps_image())
+            {
+                step.remarks.extend(unchecked_risk(service, step.effect.restarts, health_check));
+            }
             if let Some(image) = step.image_mut() {
                 image.engine_rolls_back &= canary.is_none();
                 *image.care = Care { pull, canary, probe, health_check };
@@ -128,7 +135,7 @@ impl Planner<'_> {
             _ => Some("no registry gives it to you, and the service's credentials cannot be read"),
         };
         if let Some(why) = obstacle {
-            self.steps[at].notes.push(format!("the image is not pulled first: {why}"));
+            self.steps[at].remark(Remark::fact(format!("the image is not pulled first: {why}")));
             return None;
         }
         let places = crate::history::redone(&service.places, &image.edits, target);

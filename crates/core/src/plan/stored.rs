@@ -259,8 +259,22 @@ impl TryFrom<Unit> for Step {
         };
         let (is_tagged, members, via) = (unit.kind.is_some(), unit.patroni, unit.control_plane);
         let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
-        let step =
-            Self { name, member, hosts, action, reasons, notes, effect, kind, members, via, seconds, is_tagged, extra };
+        let step = Self {
+            name,
+            member,
+            hosts,
+            action,
+            reasons,
+            notes,
+            remarks: Vec::new(),
+            effect,
+            kind,
+            members,
+            via,
+            seconds,
+            is_tagged,
+            extra,
+        };
         if unit.kind.is_some_and(|named| named != tag(&step)) {
             return Err("a unit has the keys of another kind than it names");
         }

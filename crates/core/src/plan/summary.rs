@@ -40,7 +40,7 @@ impl Plan {
         lines.into_iter().map(text).collect::<Vec<_>>().join("; ")
     }
 
-    /// Describes the effect on tasks: `2 services · 3 tasks to start, 1 task stays`.
+    /// Describes the effect on tasks: `3 tasks to start, 1 task stays`.
     pub fn headline(&self) -> String {
         let active: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         let sum = |count: fn(&Step) -> u64| active.iter().map(|step| count(step)).fold(0, u64::saturating_add);
@@ -55,13 +55,12 @@ impl Plan {
             return match blocked {
                 0 if self.ends_hold.is_some() => self.describe_without_steps(),
                 0 => format!("{}: no service changes", self.describe_without_steps()),
-                _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, "unit")),
+                _ => format!("nothing to apply: errors block {blocked} {}", plural(blocked, self.noun())),
             };
         }
         if self.kind == PlanKind::Nodes {
-            return format!("{}{}", self.describe_nodes(), leaving(&active));
+            return leaving(&active);
         }
-        let count = active.len();
         let tasks = |count: u64, verb: &str| {
             let verb = if count == 1 { format!("{verb}s") } else { verb.to_owned() };
             format!("{count} {} {verb}", plural(usize::try_from(count).unwrap_or(2), "task"))
@@ -74,7 +73,7 @@ impl Plan {
             _ => format!("{most}{starts} {} to start", plural(usize::try_from(starts).unwrap_or(2), "task")),
         };
         let ends = if starts > 0 && ends > 0 { format!(", {}", tasks(ends, "end")) } else { String::new() };
-        format!("{count} {} · {effect}{ends}{stays}", plural(count, "service"))
+        format!("{effect}{ends}{stays}")
     }
 
     /// Describes what the plan leads to in a few words: `rollback to 1.6@ab12`, `web to 3 replicas`.
@@ -96,6 +95,11 @@ impl Plan {
         let target = |step: &Step| step.values(str::to_owned).to;
         let more = if active.all(|step| target(step) == target(first)) { "" } else { " and others" };
         format!("{}{to}{more}", self.image_verb())
+    }
+
+    /// Returns the word for what its steps change.
+    pub fn noun(&self) -> &'static str {
+        if self.kind == PlanKind::Nodes { "node" } else { "service" }
     }
 
     /// Describes a plan that takes no step: `pins only`, or `accept what is back in shop_api`.
@@ -127,7 +131,7 @@ fn leaving(steps: &[&Step]) -> String {
     let noun = plural(usize::try_from(stop).unwrap_or(2), "task");
     let stay = if stay == 0 { String::new() } else { format!(", {stay} of jobs run on") };
     let most = steps.iter().map(|step| at_most(step.forecast())).max().unwrap_or_default();
-    format!(" · {most}{stop} {noun} to stop{stay}")
+    format!("{most}{stop} {noun} to stop{stay}")
 }
 
 /// Groups the members of steps by what happens to them, in the order of the plan.

@@ -40,6 +40,8 @@ pub enum FactQuery {
     Login(String),
     /// The new tasks of a held service beside its old ones.
     Comparison(crate::change::ComparisonQuery),
+    /// The health check of a task, by the task's id.
+    Checkup(String),
     /// Whether the engine has an image itself.
     Local(String),
     /// Whether the engine gets an image from its registry without credentials.

@@ -1,5 +1,6 @@
 //! Cached answers to queries, and the queries in progress.
 
+use crate::checkup::Checkup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,6 +43,8 @@ pub enum FactUpdate {
     Exists(FactQuery, Fact<bool>),
     /// The tasks of a held service, if they could be read, and when.
     Comparison(ComparisonQuery, Option<Comparison>, Time),
+    /// The health check of a task, and when it was read.
+    Checkup(String, Checkup, Time),
     /// What a database said, and when. The world follows each report; a plan keeps to the one that it was made from.
     Database(DatabaseQuery, Arc<DatabaseReport>, Time),
 }
@@ -60,6 +63,7 @@ impl FactUpdate {
             Self::Login(host, _) => FactQuery::Login(host.clone()),
             Self::Exists(query, _) => query.clone(),
             Self::Comparison(query, ..) => FactQuery::Comparison(query.clone()),
+            Self::Checkup(task, ..) => FactQuery::Checkup(task.clone()),
             Self::Database(query, ..) => FactQuery::Database(query.clone()),
         }
     }
@@ -93,6 +97,8 @@ pub struct Facts {
     databases: BTreeMap<DatabaseQuery, Option<(Arc<DatabaseReport>, Time)>>,
     /// The last comparisons with their times, which are `None` while the next one is awaited.
     comparisons: BTreeMap<ComparisonQuery, (Option<Comparison>, Option<Time>)>,
+    /// The health checks of tasks, kept like the comparisons.
+    checkups: BTreeMap<String, (Option<Checkup>, Option<Time>)>,
     control_plane: Option<ControlPlaneSettings>,
     contracts: Arc<Contracts>,
     bases: Arc<BTreeMap<String, String>>,
@@ -220,6 +226,10 @@ impl Facts {
         self.comparisons.get(query)?.0.as_ref()
     }
 
+    pub fn checkup(&self, task: &str) -> Option<&Checkup> {
+        self.checkups.get(task)?.0.as_ref()
+    }
+
     pub fn database(&self, query: &DatabaseQuery) -> Option<&DatabaseReport> {
         Some(&self.databases.get(query)?.as_ref()?.0)
     }
@@ -298,6 +308,11 @@ impl Facts {
             FactUpdate::Login(host, fact) => drop(self.logins.insert(host, fact)),
             FactUpdate::Exists(query, fact) => drop(self.existences.insert(query, fact)),
             FactUpdate::Comparison(query, found, at) => drop(self.comparisons.insert(query, (found, Some(at)))),
+            FactUpdate::Checkup(task, found, at) => {
+                // A crash loop has new tasks without end.
+                self.checkups.retain(|_, (_, read)| read.is_none_or(|read| at.since(read) < 6 * PAUSE));
+                self.checkups.insert(task, (Some(found), Some(at)));
+            }
             FactUpdate::Database(query, report, at) => drop(self.databases.insert(query, Some((report, at)))),
         }
     }
@@ -333,6 +348,7 @@ impl Facts {
                 FactQuery::Versions => self.versions = Fact::Pending,
                 FactQuery::Login(host) => drop(self.logins.insert(host, Fact::Pending)),
                 FactQuery::Comparison(query) => self.comparisons.entry(query).or_default().1 = None,
+                FactQuery::Checkup(task) => self.checkups.entry(task).or_default().1 = None,
                 FactQuery::Database(query) => drop(self.databases.insert(query, None)),
                 want @ (FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_)) => {
                     drop(self.existences.insert(want, Fact::Pending));
@@ -373,6 +389,9 @@ impl Facts {
             FactQuery::Login(host) => unknown(&self.logins, host),
             FactQuery::Comparison(query) => {
                 self.comparisons.get(query).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
+            }
+            FactQuery::Checkup(task) => {
+                self.checkups.get(task).is_none_or(|(_, at)| at.is_some_and(|at| now.since(at) >= PAUSE))
             }
             FactQuery::Database(query) => !self.databases.contains_key(query),
             FactQuery::Secret { .. } | FactQuery::Local(_) | FactQuery::Public(_) => {

@@ -49,6 +49,8 @@ pub struct Task {
     pub error: ArcStr,
     /// The exit code of the container, once it ended.
     pub exit_code: Option<i64>,
+    /// The short id of its container, once it has one.
+    pub container: Option<ArcStr>,
     /// The time of creation, by the engine's clock.
     pub created: Option<Time>,
     /// The time at which the task entered its state.

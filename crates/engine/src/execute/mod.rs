@@ -119,7 +119,7 @@ pub enum StartRefusal {
     #[error("not started, because no write was answered: {}", .0.why())]
     JournalRefused(DockerError),
     /// The change was claimed, but another operator took it over before its first step.
-    #[error("{by} took the change over before its first unit")]
+    #[error("{by} took the change over before its first step")]
     Lost {
         /// The operator who took it over.
         by: String,

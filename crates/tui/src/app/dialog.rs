@@ -1,5 +1,6 @@
 //! The open dialog: opening it, its actions, typing into it, and drawing it.
 
+use crate::clipboard::copy_named;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use ratatui::Frame;
@@ -12,7 +13,7 @@ use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen,
 use crate::clipboard::copy;
 use crate::config::Theme;
 use crate::dialogs::footer_input::FooterInput;
-use crate::dialogs::help::{self, HelpLine};
+use crate::dialogs::help::Help;
 use crate::dialogs::palette::view;
 use crate::dialogs::picker::{self, PickerChoice, PickerState};
 use crate::dialogs::texts::{self, ask, text};
@@ -61,6 +62,9 @@ pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) 
         }
         (Dialog::Messages(_), Action::Details | Action::Copy) if state.model.messages.is_empty() => {
             Err(Unavailable::NoRow)
+        }
+        (Dialog::Help(_) | Dialog::Values(_) | Dialog::Detail(TextDialog { copy: None, .. }), Action::Copy) => {
+            Err(Unavailable::NotHere)
         }
         _ => Ok(Intent::Local(action)),
     }
@@ -125,6 +129,9 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         Some(Dialog::Ask(question)) if question.what.is_confirmed_by(action) => {
             let what = question.what;
             confirmation::carry_out(state, what, effects);
+        }
+        Some(Dialog::Detail(TextDialog { copy: Some(text), .. })) if action == Action::Copy => {
+            copy_named(&mut state.model, &text.clone(), effects);
         }
         Some(Dialog::Help(_) | Dialog::Detail(_)) => slide(state, action),
         Some(Dialog::Values(dialog)) => {
@@ -262,7 +269,7 @@ fn messages(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
         Action::Details => {
             let lines = vec![notice.text, notice.hint].into_iter().filter(|line| !line.is_empty()).collect();
             let title = format!("{} at {}", notice.severity, notice.at.clock(state.model.offset));
-            state.set_dialog(Some(Dialog::Detail(TextDialog { title, lines, top: 0 })));
+            state.set_dialog(Some(Dialog::Detail(TextDialog::new(title, lines))));
         }
         Action::Copy => copy(&mut state.model, &notice.text, effects),
         _ => {}
@@ -272,7 +279,7 @@ fn messages(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
 fn slide(state: &mut State, action: Action) {
     let page = popup_page(&state.model);
     let width = usize::from(state.model.body().width).saturating_sub(6).max(1);
-    let help = help_lines(state).len();
+    let help = help(state).height();
     match &mut state.modal {
         Some(Dialog::Help(scroll)) => {
             motion::slide(&mut scroll.top, action, help, page);
@@ -290,7 +297,7 @@ fn slide(state: &mut State, action: Action) {
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     match &state.modal {
         None | Some(Dialog::FooterInput(_)) => {}
-        Some(Dialog::Help(scroll)) => help::view(frame, area, &state.model, theme, &help_lines(state), *scroll),
+        Some(Dialog::Help(scroll)) => help(state).view(frame, area, (&state.model, theme), scroll.top),
         Some(Dialog::Palette(list)) => {
             let selection = state.selection();
             view::view(frame, area, &state.model, theme, list, &|action| {
@@ -308,8 +315,17 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     }
 }
 
-/// Lists the keys of the top screen, with the reason for each that is not possible now.
-fn help_lines(state: &State) -> Vec<HelpLine> {
+/// Lists the keys that work on the top screen now.
+fn help(state: &State) -> Help {
     let selection = state.selection();
-    help::help(&state.model, &|action| resolve_on_screen(state, &selection, action).err())
+    let label = |action: Action| {
+        resolve_on_screen(state, &selection, action).ok()?;
+        Some(match action {
+            Action::Palette => "all other commands".to_owned(),
+            // The footer's label reads on from that of the key before it.
+            Action::Candidates => action.label().to_owned(),
+            _ => state.top().label(&state.model, &selection, action).unwrap_or_else(|| action.label().to_owned()),
+        })
+    };
+    Help::new(&state.model, &label)
 }

@@ -99,7 +99,7 @@ impl GroupQueue {
             return QueueStep::GiveUp(format!("you stopped after {name}"));
         }
         if next.stepping == PauseMode::On {
-            return QueueStep::GiveUp(format!("paused after {name}, as you chose for each unit"));
+            return QueueStep::GiveUp(format!("paused after {name}, as you chose for each step"));
         }
         let one = &state.model.clusters[next.cluster];
         next.look(one, state.model.now);
@@ -227,7 +227,7 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
     if left.as_ref() == Some(&change) {
         return vec![change];
     }
-    let first = if is_unit_in_work(&state.model) { "pinnace finishes the current unit first. " } else { "" };
+    let first = if is_unit_in_work(&state.model) { "pinnace finishes the current step first. " } else { "" };
     let resume = format!("{first}Any manager can resume the change later.");
     [change, resume].into_iter().chain(left).collect()
 }

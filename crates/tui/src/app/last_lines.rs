@@ -26,7 +26,7 @@ impl LeftChanges {
         // A change that waits for an answer has no such step, unless it is stuck.
         let is_in_work = |change: &LocalChange| matches!(change.progress.asking, None | Some(Question::Stuck { .. }));
         let all = self.found(state).filter(|(_, _, change)| is_in_work(change));
-        all.map(|(_, name, _)| format!("finishing the current unit of the change of {name} …")).collect()
+        all.map(|(_, name, _)| format!("finishing the current step of the change of {name} …")).collect()
     }
 
     /// Returns how each change ended, with the command that continues it if it is unfinished. The swarm of the demo ends with

@@ -24,6 +24,9 @@ pub mod tour;
 pub mod update;
 pub mod view;
 
+use crate::clipboard::copy_named;
+use crate::prompts::Copyable;
+use pinnace_core::handover::{Handover, Period};
 use std::collections::BTreeMap;
 
 use pinnace_core::export::FixFormat;
@@ -306,10 +309,22 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         Action::Mouse => state.model.mouse.is_on = !state.model.mouse.is_on,
         Action::DetailsPane => details::turn(&mut state.model, &mut state.fleet),
         Action::CopyFix => copy_fix(state, effects),
+        Action::Report => show_report(state, effects),
         Action::Back => leave(state, effects),
         Action::Forward => state.screens.extend(state.closed.pop()),
         _ => dialog::open(state, action),
     }
+}
+
+/// Shows the handover of the selected cluster, and copies it.
+fn show_report(state: &mut State, effects: &mut Vec<Effect>) {
+    let (model, one) = (&state.model, &state.model.clusters[state.selection().cluster]);
+    let period = Period::until(model.now, None, model.offset);
+    let text = Handover::new(one.title(), &one.world, None, period).markdown(model.offset);
+    let dialog = TextDialog::new("handover".to_owned(), text.lines().map(str::to_owned).collect());
+    let copy = Copyable { what: "the report".to_owned(), text };
+    copy_named(&mut state.model, &copy, effects);
+    state.set_dialog(Some(Dialog::Detail(TextDialog { copy: Some(copy), ..dialog })));
 }
 
 /// Names the keys that help with a refused action and work now; empty if there are none.
@@ -396,7 +411,7 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
                 let mut lines: Vec<String> = fix.notes.iter().flat_map(|note| [note.clone(), String::new()]).collect();
                 lines.extend(fix.text.lines().map(str::to_owned));
                 let title = "how to apply the permanent fix".to_owned();
-                state.set_dialog(Some(Dialog::Detail(TextDialog { title, lines, top: 0 })));
+                state.set_dialog(Some(Dialog::Detail(TextDialog::new(title, lines))));
                 hint.insert_str(0, "merge it into the database's full spec; ");
             }
             state.model.say(Severity::Info, format!("sent to the terminal's clipboard: {}", fix.describe()), hint);

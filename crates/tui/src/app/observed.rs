@@ -105,6 +105,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Digest(..)
         | FactUpdate::Signature(..)
         | FactUpdate::Comparison(..)
+        | FactUpdate::Checkup(..)
         | FactUpdate::Database(..)
         | FactUpdate::Login(..) => None,
     };

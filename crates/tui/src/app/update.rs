@@ -175,6 +175,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
         picker.follow_up(&state.model, due.knowledge);
     }
     follow_cursor(&state.model, &mut state.fleet, due.knowledge);
+    fleet::node_pane::follow_spread(&state.model, &mut state.fleet);
     fleet::keep_in_view(&state.model, &mut state.fleet);
     // The key may have scrolled to rows that were left for later.
     if (rows_wait || cluster_lists::is_behind(&state.model, &state.fleet))

@@ -1,106 +1,154 @@
-//! The help: the keys of a screen, with the reason for each that is not possible now.
+//! The help: the keys that work here, grouped by purpose, on one screen. The palette has the other commands, and a sentence on each.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
+use ratatui::text::Line;
 
-use crate::action::{Action, KeyContext};
+use crate::action::Action;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::model::unavailable::Unavailable;
-use crate::motion::ListState;
-use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::widgets::popup::{note_hidden, window};
+use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
+use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{width, wrapped};
 
-/// A line of the help window: a heading, or keys with a sentence.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum HelpLine {
-    /// The heading of a part.
-    Title(&'static str),
-    /// Keys and the sentence about their action.
-    Keys(String, String),
-    /// Keys of an action that is not possible now, with the sentence about it and the reason.
-    Dimmed(String, String),
+/// The groups in their order, each with its actions.
+#[rustfmt::skip]
+const PURPOSES: [(&str, &[Action]); 8] = {
+    use Action as A;
+    [
+        ("CHANGE", &[
+            A::Apply, A::Acknowledge, A::AcceptUnverified, A::Override, A::ContinuePastFailure, A::Rollback, A::ResumeKeep,
+            A::Stop, A::Candidates, A::PickImage, A::Pins, A::Edit, A::Plan, A::Revert, A::ToPin, A::AcceptDrift,
+            A::MakePermanent, A::Redeploy, A::ScaleUp, A::ScaleDown, A::SetReplicas, A::NodeActions,
+        ]),
+        ("OPTIONS", &[
+            A::Canary, A::PullFirst, A::WholeDeploy, A::AllAtOnce, A::StepMode, A::Via, A::StopFirst, A::StartFirst,
+            A::Newest, A::Credentials, A::MoveUnitDown, A::MoveUnitUp, A::Reason,
+        ]),
+        ("TEXT", &[A::Complete, A::SelectTag, A::LeaveEditor, A::Undo, A::Redo, A::DeleteWordBack, A::DeleteLine]),
+        ("LOOK", &[
+            A::Open, A::Details, A::Logs, A::Why, A::History, A::Timeline, A::Outdated, A::Inspect, A::Files, A::Values,
+            A::AskDatabase, A::EarlierTask, A::LaterTask, A::Follow, A::Since, A::Wrap,
+        ]),
+        ("FIND", &[
+            A::Search, A::NextMatch, A::PreviousMatch, A::Filter, A::NextTrouble, A::Mark, A::MarkAll, A::SortNext,
+            A::AllClusters, A::FlatList, A::ToggleFold,
+        ]),
+        ("SHARE", &[A::Report, A::Copy, A::CopyFix, A::SavePlan, A::SaveLog]),
+        ("MOVE", &[A::Down, A::Up, A::Left, A::Right, A::PageDown, A::PageUp, A::NextPane, A::Back]),
+        ("CONSOLE", &[A::Palette, A::Login, A::ThemePicker, A::Quit]),
+    ]
+};
+
+/// The least width of a column, with the blanks behind it.
+const COLUMN: usize = 25;
+const MOST_COLUMNS: usize = 4;
+const GAP: usize = 2;
+
+/// A line of a column.
+#[derive(Clone)]
+enum Cell {
+    Blank,
+    Heading(&'static str),
+    Key { key: String, label: String },
 }
 
-/// The width of the column of keys in the help, in cells.
-pub(crate) const HELP_KEYS: usize = 16;
+/// The content of the window.
+pub(crate) struct Help {
+    /// What the screen is about.
+    about: Vec<String>,
+    columns: Vec<Vec<Cell>>,
+    room: usize,
+}
 
-/// Lists the keys of the current screen: its own first, then the global ones.
-pub(crate) fn help(model: &Model, why_not: &dyn Fn(Action) -> Option<Unavailable>) -> Vec<HelpLine> {
-    let context = model.focus.screen;
-    let keymap = &model.config.keymap;
-    let bindings = keymap.bindings_for(context);
-    let is_own = |action: Action| bindings.iter().any(|b| b.action == action && b.context != KeyContext::Global);
-    let all = keymap.actions_for(context);
-    let line = |(action, keys): &(Action, Vec<&crate::config::KeySequence>)| {
-        let mut names = fitting(keys.iter().map(ToString::to_string));
-        let why_not = why_not(*action);
-        let room = usize::from(model.size.width).saturating_sub(HELP_KEYS + 8).clamp(20, 90);
-        let text = why_not.as_ref().map_or(action.help().to_owned(), |why| format!("{} Now: {why}.", action.help()));
-        let line = if why_not.is_some() { HelpLine::Dimmed } else { HelpLine::Keys };
-        let mut lines = Vec::new();
-        for text in folded(&text, room) {
-            lines.push(line(std::mem::take(&mut names), text));
+impl Help {
+    /// Lists the keys of the screen. `label` gives the words for an action that works now.
+    pub(crate) fn new(model: &Model, label: &dyn Fn(Action) -> Option<String>) -> Self {
+        let (context, keymap) = (model.focus.screen, &model.config.keymap);
+        let cell = |action: &Action| {
+            Some(Cell::Key { key: keymap.keys_for(context, *action)?.to_string(), label: label(*action)? })
+        };
+        let groups = PURPOSES.iter().map(|(name, actions)| {
+            std::iter::once(Cell::Heading(name)).chain(actions.iter().filter_map(cell)).collect::<Vec<_>>()
+        });
+        let groups: Vec<Vec<Cell>> = groups.filter(|group| group.len() > 1).collect();
+        let room = usize::from(model.size.width).saturating_sub(4);
+        let count = (room / COLUMN).clamp(1, MOST_COLUMNS);
+        let about = wrapped(context.help(), room);
+        let page = popup_page(model).saturating_sub(about.len() + 1);
+        let least = groups.iter().map(Vec::len).max().unwrap_or(0);
+        let whole = (least..=page).map(|height| packed(&groups, height)).find(|columns| columns.len() <= count);
+        // Where whole groups do not fit, they go on in the next column.
+        let columns = whole.unwrap_or_else(|| {
+            let cells = groups.concat();
+            cells.chunks(cells.len().div_ceil(count).max(1)).map(<[Cell]>::to_vec).collect()
+        });
+        Self { about, columns, room }
+    }
+
+    /// Returns the number of its lines.
+    pub(crate) fn height(&self) -> usize {
+        self.about.len() + 1 + self.columns.iter().map(Vec::len).max().unwrap_or(0)
+    }
+
+    /// Returns for each column the width of its keys, and its whole width. The widest give way until all fit.
+    fn widths(&self) -> Vec<(usize, usize)> {
+        let of = |column: &Vec<Cell>| {
+            let widest = |(keys, labels): (usize, usize), cell: &Cell| match cell {
+                Cell::Key { key, label } => (keys.max(width(key) + 1), labels.max(width(label))),
+                _ => (keys, labels),
+            };
+            let (keys, labels) = column.iter().fold((0, 8), widest);
+            (keys, keys + labels + GAP)
+        };
+        let mut widths: Vec<_> = self.columns.iter().map(of).collect();
+        for _ in self.room + GAP..widths.iter().map(|(_, all)| all).sum() {
+            widths.iter_mut().max_by_key(|(_, all)| *all).into_iter().for_each(|(_, all)| *all -= 1);
+        }
+        widths
+    }
+
+    fn lines(&self, theme: &Theme) -> Vec<Line<'static>> {
+        let (widths, about) = (self.widths(), self.about.iter());
+        let mut lines: Vec<_> = about.map(|text| plain_line(theme, self.room, 0, StyleRole::Dim, text)).collect();
+        lines.push(Line::default());
+        for row in 0..self.height() - lines.len() {
+            let (mut pen, mut end) = (LineBuilder::new(theme, self.room), 0);
+            for (column, (keys, all)) in self.columns.iter().zip(&widths) {
+                pen.until(end);
+                match column.get(row) {
+                    Some(Cell::Heading(name)) => pen.put(StyleRole::Title, name),
+                    Some(Cell::Key { key, label }) => pen
+                        .column(StyleRole::Key, key, *keys)
+                        .put(StyleRole::KeyLabel, &crate::wrap::end(label, all.saturating_sub(keys + GAP))),
+                    Some(Cell::Blank) | None => &mut pen,
+                };
+                end += all;
+            }
+            lines.push(pen.line());
         }
         lines
-    };
-    let mut lines = vec![HelpLine::Title(context.help())];
-    lines.extend(all.iter().filter(|(action, _)| is_own(*action)).flat_map(line));
-    lines.push(HelpLine::Title(KeyContext::Global.help()));
-    lines.extend(all.iter().filter(|(action, _)| !is_own(*action)).flat_map(line));
-    lines
+    }
+
+    pub(crate) fn view(&self, frame: &mut Frame<'_>, area: Rect, (model, theme): (&Model, &Theme), top: usize) {
+        let lines = self.lines(theme);
+        let longest = lines.iter().map(Line::width).max().unwrap_or(0);
+        let inner = window(frame, area, model, theme, "keys", (longest, lines.len()));
+        for (at, line) in lines.iter().skip(top).enumerate() {
+            draw(frame, inner, at, line);
+        }
+        note_hidden(frame, inner, model, theme, (top, lines.len()));
+    }
 }
 
-/// Joins the keys that fit into their column of the help; the palette shows all of them.
-pub(crate) fn fitting(keys: impl Iterator<Item = String>) -> String {
-    let mut names = String::new();
-    for key in keys {
-        if width(&names) + width(&key) + 2 < HELP_KEYS {
-            names.push_str(if names.is_empty() { "" } else { "  " });
-            names.push_str(&key);
+/// Puts whole groups into columns of this height, each into the first that has room.
+fn packed(groups: &[Vec<Cell>], height: usize) -> Vec<Vec<Cell>> {
+    let mut columns: Vec<Vec<Cell>> = Vec::new();
+    for group in groups {
+        match columns.iter_mut().find(|column| column.len() + 1 + group.len() <= height) {
+            Some(column) => column.extend([Cell::Blank].iter().chain(group).cloned()),
+            None => columns.push(group.clone()),
         }
     }
-    names
-}
-
-/// Breaks a sentence into lines of `room` cells, at blanks, and inside of words that are longer than a line.
-pub(crate) fn folded(text: &str, room: usize) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split(' ') {
-        match lines.last_mut() {
-            Some(line) if width(line) + width(word) < room => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.extend(wrapped(word, room)),
-        }
-    }
-    lines
-}
-
-pub(crate) fn view(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    model: &Model,
-    theme: &Theme,
-    lines: &[HelpLine],
-    scroll: ListState,
-) {
-    let longest = lines.iter().map(|line| match line {
-        HelpLine::Title(text) => width(text),
-        HelpLine::Keys(_, text) | HelpLine::Dimmed(_, text) => HELP_KEYS + width(text),
-    });
-    let inner = window(frame, area, model, theme, "keys", (longest.max().unwrap_or(0), lines.len()));
-    let room = usize::from(inner.width);
-    for (at, line) in lines.iter().skip(scroll.top).take(usize::from(inner.height)).enumerate() {
-        let mut pen = LineBuilder::new(theme, room);
-        match line {
-            HelpLine::Title(text) => pen.put(StyleRole::TableHeader, text),
-            HelpLine::Keys(view, text) => pen.column(StyleRole::Key, view, HELP_KEYS).put(StyleRole::KeyLabel, text),
-            HelpLine::Dimmed(view, text) => pen.column(StyleRole::KeyDim, view, HELP_KEYS).put(StyleRole::KeyDim, text),
-        };
-        draw(frame, inner, at, &pen.line());
-    }
-    note_hidden(frame, inner, model, theme, (scroll.top, lines.len()));
+    columns
 }

@@ -118,26 +118,3 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         draw(frame, below, 0, &plain_line(theme, room, 0, StyleRole::Dim, "no match"));
     }
 }
-
-#[cfg(test)]
-mod tests {
-
-    use crate::dialogs::help::{fitting, folded};
-
-    #[test]
-    fn text_is_folded_by_the_cells_it_takes() {
-        assert_eq!(folded("größer für später", 11), ["größer für", "später"]);
-        assert_eq!(folded("日本 語日 本", 7), ["日本", "語日 本"]);
-        assert_eq!(folded("a 日本語日本語 b", 7), ["a", "日本語", "日本語", "b"]);
-        assert_eq!(folded("one two", 7), ["one two"]);
-        assert_eq!(folded("", 7), [""]);
-    }
-
-    #[test]
-    fn keys_fill_their_column_by_the_cells_they_take() {
-        let keys = |text: &str| fitting(text.split(' ').map(str::to_owned));
-        assert_eq!(keys("ä ö ü é è à"), "ä  ö  ü  é  è");
-        assert_eq!(keys("日 本 語 字 文"), "日  本  語  字");
-        assert_eq!(keys("a b c d e f"), "a  b  c  d  e");
-    }
-}

@@ -1,9 +1,12 @@
 //! The changes that this console carries out or carried out, and the words for what a change does.
 
+use crate::wrap::width;
+use pinnace_core::image::short;
+use pinnace_core::plan::Values;
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use crate::model::advance::ChangeAdvance;
+use pinnace_core::change::ChangeAdvance;
 use pinnace_core::change::{ChangeEvent, Progress, WAITS};
 use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
@@ -142,10 +145,14 @@ pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalC
     changes.iter().rev().find(|change| change.is(id))
 }
 
-/// Returns whether what a step changes needs little room, so that more of its name can be shown: a value, or an image that
-/// stays, without other parts.
-pub(crate) fn has_short_edit(step: &Step) -> bool {
-    step.image().is_none_or(ImageStep::keeps_image) && step.parts_alone().is_none()
+/// Returns the width for the names of steps, where they share `room` cells with what the steps change.
+pub(crate) fn name_cells<'a>(steps: impl Iterator<Item = &'a Step>, room: usize) -> usize {
+    let (mut names, mut edits) = (8, 0);
+    for step in steps {
+        let Values { from, to } = step.values(short);
+        (names, edits) = (names.max(width(&step.short_name())), edits.max(width(&from) + width(&to) + 3));
+    }
+    names.min(room.saturating_sub(edits).max(room / 3))
 }
 
 /// The choice to pause a change after each step.
@@ -211,7 +218,7 @@ pub fn describe(entry: &ChangeEntry) -> String {
             }
             let done = labels.units.iter().filter(|step| **step == StepState::Done).count();
             let all = entry.units();
-            format!("change by {by}: {done} of {all} {} done", plural(all, "unit"))
+            format!("change by {by}: {done} of {all} {} done", plural(all, "step"))
         }
     }
 }

@@ -1,6 +1,5 @@
 //! The model: what every screen and dialog may read. It names none of them.
 
-pub(crate) mod advance;
 pub mod badges;
 pub mod banner;
 pub mod changes;

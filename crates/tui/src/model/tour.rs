@@ -42,10 +42,10 @@ impl TourStep {
         match self {
             Self::Find => "the service with the problem, its tasks and their errors",
             Self::Changed => "all changes, and what ran before",
-            Self::Pin => "the image that each member should run",
+            Self::Pin => "the image that each service should run",
             Self::Plan => "what would happen; nothing changes yet",
-            Self::Apply => "this applies the plan, one unit after another",
-            Self::Watch => "a unit is done once its new tasks have kept running for a while",
+            Self::Apply => "this applies the plan, one service after another",
+            Self::Watch => "a service is done once its new tasks have kept running for a while",
             Self::Undo => "a rollback is a plan too: review it, then apply it",
         }
     }

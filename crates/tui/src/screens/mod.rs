@@ -352,6 +352,7 @@ pub(crate) const EVERYWHERE: &[Action] = &[
     Action::Logs,
     Action::History,
     Action::Timeline,
+    Action::Report,
     Action::Pins,
     Action::Inspect,
     Action::Candidates,

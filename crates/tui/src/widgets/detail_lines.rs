@@ -73,15 +73,6 @@ impl<'a> DetailLines<'a> {
         }
     }
 
-    /// Adds an item of a list.
-    pub(crate) fn item(&mut self, role: StyleRole, text: &str) {
-        for (at, text) in wrapped(text, self.room.saturating_sub(2)).iter().enumerate() {
-            let mut pen = self.pen();
-            pen.column(StyleRole::Dim, if at == 0 { "·" } else { "" }, 2).put(role, text);
-            self.push(pen);
-        }
-    }
-
     /// Adds a text of at most `most` lines, indented.
     pub(crate) fn text(&mut self, indent: usize, parts: &[(StyleRole, String)], most: usize) {
         for text in wrapped_parts(parts, self.room.saturating_sub(indent)).into_iter().take(most) {

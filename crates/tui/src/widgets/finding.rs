@@ -1,6 +1,6 @@
-//! A finding as lines: its code, subject and message, then its hint.
+//! A finding as lines: its sign, subject and message, then its hint. Its code is in the details.
 
-use pinnace_core::finding::Finding;
+use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::sanitize::clean;
 use ratatui::text::Line;
 
@@ -12,19 +12,13 @@ use crate::wrap::wrapped;
 /// Builds the lines of a finding; long text is wrapped, never cut.
 pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
     let (sign, role) = symbols::severity(finding.severity, ascii);
-    let head = format!("{} {}: ", finding.severity, clean(&finding.code));
-    let (subject, message) = (clean(&finding.subject), clean(&finding.message));
-    let told = subject.is_empty() || message.contains(&subject);
-    let subject = if told { String::new() } else { format!("{subject}: ") };
-    let mut sign = Some(sign);
-    let mut lines = Vec::new();
-    for (role, text) in [(role, format!("{head}{subject}{message}")), (StyleRole::Hint, clean(&finding.hint))] {
-        if text.is_empty() {
-            continue;
-        }
-        // Commands print the same hints.
-        let text = text.replace(" in the console", "");
-        let text = if role == StyleRole::Hint { format!("hint: {text}") } else { text };
+    let (role, hint) =
+        if finding.severity == Severity::Info { (StyleRole::Dim, StyleRole::Dim) } else { (role, StyleRole::Hint) };
+    let (mut sign, mut lines) = (Some(sign), Vec::new());
+    // Commands print the same hints.
+    let advice = clean(&finding.hint).replace(" in the console", "");
+    let advice = (!advice.is_empty()).then(|| (hint, format!("hint: {advice}")));
+    for (role, text) in [(role, statement(finding))].into_iter().chain(advice) {
         for piece in wrapped(&text, room.saturating_sub(4)) {
             let mut pen = LineBuilder::new(theme, room);
             pen.gap(2).put(role, sign.take().unwrap_or(" ")).gap(1).put(role, &piece);
@@ -32,4 +26,18 @@ pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) 
         }
     }
     lines
+}
+
+/// Builds one line with as much of a finding as fits.
+pub(crate) fn beginning(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Line<'static> {
+    let (sign, role) = symbols::severity(finding.severity, ascii);
+    let role = if finding.severity == Severity::Info { StyleRole::Dim } else { role };
+    let mut pen = LineBuilder::new(theme, room);
+    pen.gap(2).put(role, sign).gap(1).put(role, &statement(finding));
+    pen.line()
+}
+
+fn statement(finding: &Finding) -> String {
+    let (subject, message) = (clean(&finding.subject), clean(&finding.message).replace(" in the console", ""));
+    if message.contains(&subject) { message } else { format!("{subject}: {message}") }
 }

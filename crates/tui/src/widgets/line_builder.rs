@@ -61,6 +61,15 @@ impl<'a> LineBuilder<'a> {
         self
     }
 
+    /// Appends a dot, unless the line has no text yet.
+    pub(crate) fn separate(&mut self) -> &mut Self {
+        if self.spans.iter().all(|span| span.content.trim().is_empty()) {
+            self
+        } else {
+            self.put(StyleRole::Dim, " · ")
+        }
+    }
+
     /// Appends blanks up to this cell.
     pub fn until(&mut self, cell: usize) -> &mut Self {
         self.gap(cell.saturating_sub(self.used))
@@ -112,6 +121,14 @@ fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, s
         buffer.content[first + at].set_symbol(&text[at..=at]).set_style(style);
     }
     end
+}
+
+/// Draws the edge of a pane in the first column of an area.
+pub(crate) fn edge(frame: &mut Frame<'_>, area: Rect, theme: &Theme, ascii: bool) {
+    let line = Line::styled(if ascii { "|" } else { "│" }, theme.style(StyleRole::Border));
+    for row in 0..usize::from(area.height) {
+        draw(frame, area, row, &line);
+    }
 }
 
 /// Applies the style of the selection to rows of an area.

@@ -1,5 +1,6 @@
 //! The facts about a service: its state, its image, and what is wrong with it.
 
+use pinnace_core::checkup;
 use pinnace_core::history::{describe_edits, drift, returned};
 use pinnace_core::image::{apart, short};
 use pinnace_core::sanitize::clean;
@@ -87,6 +88,12 @@ fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
         pair("error", vec![(StyleRole::Failing, clean(&error.text))]);
         if let Some(cause) = cause(&cluster.facts, &error.text, &error.image) {
             pair("cause", vec![(StyleRole::Text, cause)]);
+        }
+    }
+    if let Some(task) = checkup::suspect(&cluster.world, service) {
+        for (label, text) in cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(&cluster.world, task))
+        {
+            pair(label, vec![(StyleRole::Text, text)]);
         }
     }
     // The error of a missing image says it already.

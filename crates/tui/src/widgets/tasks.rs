@@ -1,5 +1,8 @@
 //! Tasks in tables, in panes of details, and in full.
 
+use crate::model::clusters::ClusterState;
+use crate::prompts::Copyable;
+use pinnace_core::checkup;
 use pinnace_core::image::{ImageRef, digest_of, same, short};
 use pinnace_core::name_list::plural;
 use pinnace_core::sanitize::clean;
@@ -115,23 +118,34 @@ pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole)
 }
 
 /// Builds the dialog with all details of a task of the service with this name.
-pub(crate) fn task_dialog(world: &World, task: &Task, service: &str, offset: i32) -> TextDialog {
+pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset: i32) -> TextDialog {
+    let world = &one.world;
     let time = |at: Option<pinnace_core::time::Time>| {
         at.map_or("unknown".to_owned(), |at| format!("{} {}", at.date(offset), at.clock(offset)))
     };
     let mut lines = vec![
-        format!("task     {}", task.id),
-        format!("state    {} (desired: {})", task.state, task.desired),
-        format!("since    {}", time(task.since)),
-        format!("created  {}", time(task.created)),
-        format!("node     {}", tasks::host(world, task)),
-        format!("image    {}", clean(&task.image)),
+        format!("task      {}", task.id),
+        format!("state     {} (desired: {})", task.state, task.desired),
+        format!("since     {}", time(task.since)),
+        format!("created   {}", time(task.created)),
+        format!("node      {}", tasks::host(world, task)),
+        format!("image     {}", clean(&task.image)),
     ];
     for (name, text) in [("message", &task.message), ("error", &task.error)] {
         if !text.is_empty() {
-            lines.push(format!("{name:<8} {}", clean(text)));
+            lines.push(format!("{name:<9} {}", clean(text)));
         }
     }
-    lines.extend(task.exit_code.map(|code| format!("exit     {code}")));
-    TextDialog { title: format!("task of {}", clean(service)), lines, top: 0 }
+    lines.extend(task.exit_code.map(|code| format!("exit      {code}")));
+    let check = one.facts.checkup(&task.id).map(|found| found.lines(world, task)).unwrap_or_default();
+    lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
+    lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
+    let copy = shell_command(one, task).map(|text| Copyable { what: "the command for a shell".to_owned(), text });
+    lines.extend(copy.iter().map(|copy| format!("shell     {}", copy.text)));
+    TextDialog { copy, ..TextDialog::new(format!("task of {}", clean(service)), lines) }
+}
+
+/// Returns the command for a shell in a task's container, if that runs.
+pub(crate) fn shell_command(one: &ClusterState, task: &Task) -> Option<String> {
+    checkup::shell_command(&one.world, task, one.endpoint.starts_with("unix://"))
 }

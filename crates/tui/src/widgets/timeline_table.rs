@@ -13,26 +13,35 @@ use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
 use crate::wrap::{end, middle, width};
 
+/// A line of the table.
+pub(crate) struct TimelineRow<'a> {
+    pub entry: TimelineEntry<'a>,
+    /// The sign of an entry that unfolds, or belongs to one; empty for others.
+    pub sign: &'static str,
+    /// What follows its description.
+    pub summary: String,
+}
+
 /// Builds the table of the history, one line each: time, outcome, group, description, operator, reason. The column of the
 /// groups is as wide as the longest name needs; without one it is left out.
-pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) -> TableColumns<'_, TimelineEntry<'_>> {
-    let when = Column::left("WHEN", 17, move |pen, entry: &TimelineEntry<'_>, _| {
+pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) -> TableColumns<'_, TimelineRow<'_>> {
+    let when = Column::left("WHEN", 17, move |pen, TimelineRow { entry, .. }: &TimelineRow<'_>, _| {
         let when = entry.at().map(|at| format!("{} {}", &at.date(model.offset)[5..], &at.clock(model.offset)[..5]));
         let age = entry.at().map(|at| ago(model, at)).unwrap_or_default();
         pen.column(StyleRole::Text, &when.unwrap_or_default(), 12).column(StyleRole::Dim, &age, 5);
     });
-    let outcome = Column::left("OUTCOME", 14, |pen, entry: &TimelineEntry<'_>, _| {
+    let outcome = Column::left("OUTCOME", 14, |pen, TimelineRow { entry, .. }: &TimelineRow<'_>, _| {
         let (sign, role) = symbols::timeline(entry, ascii(model));
         pen.put(role, sign).gap(1).column(role, entry.outcome(), 11);
     });
     let group = Column::left(
         "GROUP",
         (longest_group.unwrap_or(0) + 2).clamp(7, group_cells(room)),
-        |pen, entry: &TimelineEntry<'_>, cells| {
+        |pen, TimelineRow { entry, .. }: &TimelineRow<'_>, cells| {
             pen.column(StyleRole::Text, &middle(&entry.group_name(), cells - 1), cells);
         },
     );
-    let what = Column::rest("WHAT", move |pen, entry: &TimelineEntry<'_>| {
+    let what = Column::rest("WHAT", move |pen, TimelineRow { entry, sign, summary }: &TimelineRow<'_>| {
         let by = entry.by();
         let why = entry.change().map(|change| clean(&change.slot.labels.why)).unwrap_or_default();
         let who = match entry {
@@ -44,7 +53,10 @@ pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) ->
         } else {
             entry.describe_at(model.offset)
         };
-        let text = text.replace('→', symbols::arrow(ascii(model)));
+        if !sign.is_empty() {
+            pen.put(StyleRole::Accent, sign).gap(1);
+        }
+        let text = (text + summary).replace('→', symbols::arrow(ascii(model)));
         // What happened is worth more than a client without a name.
         let is_named = who != ANOTHER_CLIENT || width(&text) + width(&who) + 2 <= pen.room();
         let who = if is_named { who } else { String::new() };
@@ -59,7 +71,7 @@ pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) ->
 }
 
 fn group_cells(room: usize) -> usize {
-    if room < 100 { 14 } else { 22 }
+    (room / 4).max(14)
 }
 
 /// Says why there is no entry of this range, without a filter.

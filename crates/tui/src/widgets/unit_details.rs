@@ -1,11 +1,14 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
+use crate::widgets::line_builder::edge;
 use pinnace_core::finding::Finding;
 use pinnace_core::history::describe;
 use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::plan::Remark;
 use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
+use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -30,10 +33,17 @@ pub(crate) fn parts(area: Rect, model: &Model, group: &GroupKey) -> (Rect, Rect)
 }
 
 /// Draws the details that `add` writes.
-pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, theme: &Theme, add: impl FnOnce(&mut DetailLines<'_>)) {
+pub(crate) fn view(
+    frame: &mut Frame<'_>,
+    area: Rect,
+    model: &Model,
+    theme: &Theme,
+    add: impl FnOnce(&mut DetailLines<'_>),
+) {
     if area.width <= GAP {
         return;
     }
+    edge(frame, area, theme, ascii(model));
     let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
     let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
     add(&mut page);
@@ -51,14 +61,26 @@ pub(crate) enum StepView {
     Applied,
 }
 
-/// Adds what a step changes, why, and its effects.
+pub(crate) fn remark_role(remark: &Remark) -> StyleRole {
+    if remark.is_risk { StyleRole::Waiting } else { StyleRole::Text }
+}
+
+/// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
+pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
+    let notes = step.notes.iter().map(|note| clean(note)).chain(step.notable_lands().map(|lands| describe(lands, now)));
+    let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
+    notes.map(|note| format!("effect   {note}")).chain(edits).collect()
+}
+
+/// Adds what a step changes, and why.
 pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, step: &Step, view: StepView) {
     page.title(&clean(&step.name), plan.action_label(step));
     let node = if view == StepView::Planned { clean(&step.hosts) } else { String::new() };
     let place = [clean(&step.member), node].into_iter().filter(|part| !part.is_empty());
-    let place = place.filter(|part| *part != clean(&step.name)).collect::<Vec<_>>().join(" on ");
-    if !place.is_empty() {
-        page.fact("member", &[(StyleRole::Text, place)]);
+    let place = place.collect::<Vec<_>>().join(" on ");
+    // Only the instances of a database have names that do not say what they are.
+    if !step.name.ends_with(&step.member) {
+        page.fact("instance", &[(StyleRole::Text, place)]);
     }
     let Values { from, to } = step.image().map_or_else(|| step.values(clean), |image| images(page, image));
     if step.action == StepAction::None || from == to {
@@ -74,21 +96,9 @@ pub(crate) fn add_unit(page: &mut DetailLines<'_>, model: &Model, plan: &Plan, s
     for (at, reason) in step.reasons.iter().enumerate() {
         page.fact(if at == 0 { "why" } else { "" }, &[(StyleRole::Text, clean(reason))]);
     }
-    if !step.notes.is_empty() {
-        page.section("EFFECT", if view == StepView::Planned { "" } else { "as of the plan" });
-    }
-    for note in &step.notes {
-        page.item(StyleRole::Text, &clean(note));
-    }
-
-    if let Some(lands) = step.notable_lands() {
-        page.item(StyleRole::Text, &describe(lands, model.now));
-    }
-    if !step.edits().is_empty() {
-        page.section("EDITS OF THE SPEC", "");
-    }
-    for edit in step.edits() {
-        page.fact(edit.label(), &[(StyleRole::Text, clean(&edit.path)), (StyleRole::Dim, in_short(edit))]);
+    let remarks = step.remarks.iter().filter(|_| view == StepView::Planned && plan.steps.len() > FEW);
+    for (at, remark) in remarks.enumerate() {
+        page.fact(if at == 0 { "note" } else { "" }, &[(remark_role(remark), clean(&remark.text))]);
     }
     let about = |finding: &&Finding| finding.services.contains(&step.name);
     let findings: Vec<_> = plan.findings.iter().filter(about).filter(|_| plan.steps.len() > FEW).collect();

@@ -159,6 +159,7 @@ impl One {
             desired: if over { TaskState::Shutdown } else { TaskState::Running },
             error: error.into(),
             exit_code: None,
+            container: None,
             created: ago(seconds + 2),
             since: ago(seconds),
         });

@@ -148,9 +148,9 @@ impl Set {
         lists.flatten().collect()
     }
 
-    /// Waits until the console shows the texts at the case's place; compares without spaces and borders.
-    async fn shown(&self, case: &Case, wanted: &[String]) {
-        let mut desk = Desk::open(&self.operator, (80, 100));
+    /// Opens a console of this height at the case's place.
+    async fn open(&self, case: &Case, rows: u16) -> Desk {
+        let mut desk = Desk::open(&self.operator, (80, rows));
         desk.wait("the first screen", 10, |text| text.contains(case.group)).await;
         desk.press("/");
         desk.type_in(case.group);
@@ -168,8 +168,7 @@ impl Set {
             At::Plan => desk.press("esc P"),
             At::Back => desk.press("esc R"),
         }
-        let whole = |text: &str| wanted.iter().all(|part| squeezed(text).contains(&squeezed(part)));
-        desk.wait(&format!("{wanted:?}, whole"), 60, whole).await;
+        desk
     }
 }
 
@@ -212,10 +211,16 @@ async fn holds(case: &'static Case) {
     let found = found.unwrap_or_else(|| panic!("{} {}: {codes:?}", case.weight, case.code));
     let text = |key: &str| found[key].as_str().unwrap().to_owned();
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
-    let head = format!("{} {}:", case.weight, case.code);
     // The console leaves out that its keys are meant in the console.
     let hint = text("hint").replace(" in the console", "");
-    set.shown(case, &[head, text("message"), hint]).await;
+    let message = text("message").replace(" in the console", "");
+    let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
+    set.open(case, 100).await.wait(&format!("{message}; {hint}, whole"), 60, whole).await;
+    if matches!(case.at, At::Plan | At::Back) && case.weight != "info" {
+        let beginning = squeezed(&message.chars().take(12).collect::<String>());
+        let is_on_top = |text: &str| squeezed(&text.lines().take(10).collect::<String>()).contains(&beginning);
+        set.open(case, 24).await.wait(&format!("{message}, in the first ten lines"), 60, is_on_top).await;
+    }
     if !case.fine.is_empty() {
         let told = set.told(case, case.fine, 2).await;
         let again = told.iter().find(|finding| finding["code"] == case.code);

@@ -1,5 +1,6 @@
 //! What plans contain, and when they are refused.
 
+mod brevity;
 mod custom_images;
 mod databases;
 mod other_edits;

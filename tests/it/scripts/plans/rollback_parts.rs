@@ -143,7 +143,7 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         desk.wait("the target", 10, |text| text.contains("R undo MODE") && text.contains("s ago)")).await;
         println!("{}", desk.text());
         desk.press("R");
-        row(&mut desk, "plan is up to date").await;
+        row(&mut desk, "up to date").await;
         assert!(has_row(&desk.text(), "stack site · about") && has_row(&desk.text(), "[x] environment MODE restored"));
         desk.press("down");
         row(&mut desk, "space leave out").await;
@@ -180,7 +180,7 @@ async fn a_healthy_service_is_offered_its_parts_unselected() {
     assert!(!format!("{:?}", desk.state()).contains("-value"));
     desk.press("esc space");
     row(&mut desk, "[x] environment MODE restored").await;
-    row(&mut desk, "plan is up to date").await;
+    row(&mut desk, "up to date").await;
     desk.press("a");
     row(&mut desk, "Done.").await;
     assert!(swarm.spec("site_web").await.contains("first-value"));
@@ -272,7 +272,7 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     let mut desk = Desk::configured(&operator.given, SIZES[0], "settle_seconds = 30\n");
     desk_at(&mut desk, "site_api").await;
     desk.press("d");
-    row(&mut desk, "plan is up to date").await;
+    row(&mut desk, "up to date").await;
     desk.press("w a");
     row(&mut desk, "◐ converge").await;
     desk.press("R");

@@ -42,6 +42,8 @@ pub struct Step {
     pub reasons: Vec<String>,
     /// The side effects, one sentence each, the most important first.
     pub notes: Vec<String>,
+    /// What is shown of them unasked. Remarks are not stored: a plan is always made again before it is reviewed.
+    pub remarks: Vec<super::Remark>,
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     /// What the step does.
@@ -260,6 +262,7 @@ impl Step {
             action,
             reasons: Vec::new(),
             notes: Vec::new(),
+            remarks: Vec::new(),
             effect: TaskImpact::default(),
             kind,
             members: Vec::new(),

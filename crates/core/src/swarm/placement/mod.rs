@@ -386,6 +386,7 @@ mod tests {
             reserved: Resources { memory: 5 << 29, ..Resources::default() },
             plugins: vec![("Log".into(), "gelf".into()), ("Network".into(), "weave".into())],
             ports: vec![HostModePort { number: 5432, protocol: "tcp".into() }],
+            has_preferences: false,
             max_per_node: 1,
             local_data: Vec::new(),
             cluster_volumes: Vec::new(),

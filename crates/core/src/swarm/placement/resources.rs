@@ -169,6 +169,8 @@ pub struct TaskNeeds {
     pub local_data: Vec<String>,
     /// The cluster volumes (CSI) that it mounts, by name. Nothing here says which nodes can mount them.
     pub cluster_volumes: Vec<String>,
+    /// Set if it is spread by labels, and so not evenly by node.
+    pub has_preferences: bool,
 }
 
 #[cfg(test)]

@@ -45,6 +45,7 @@ pub(super) fn needs(spec: &Value) -> TaskNeeds {
         ports: ports.collect(),
         max_per_node: number(spec, "/TaskTemplate/Placement/MaxReplicas").unwrap_or(0),
         local_data: local_data(spec),
+        has_preferences: !list(spec, "/TaskTemplate/Placement/Preferences").is_empty(),
         cluster_volumes: of_cluster.map(|mount| text(mount, "/Source")).collect(),
     }
 }

@@ -178,6 +178,7 @@ impl<'a> TaskDecoder<'a> {
             desired: TaskState::from(clean(&body.desired_state.text())),
             message: self.shared(status.message),
             error: self.shared(status.err),
+            container: container.as_ref().and_then(|it| it.id.text().get(..12).map(|id| clean(id).into())),
             exit_code: container.filter(|it| !it.id.text().is_empty()).and_then(|it| it.exit_code.read()),
             since: entered(&state, status.timestamp.time(), created, body.updated_at.time()),
             state,

@@ -2,6 +2,7 @@
 
 mod places;
 
+use crate::prompts::TextDialog;
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::finding::Severity;
 use pinnace_core::image::short;
@@ -146,11 +147,7 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
     // In a text, `?` is typed: what helps there has to be found by its label.
     let help = if context.takes_text() { "help" } else { "keys" };
     let always = [(Action::Palette, "commands"), (Action::Help, help)];
-    // The history leaves out what was no change: nodes, outages, services in trouble.
-    let is_of_changes =
-        matches!(state.screens.last(), Some(OpenScreen::History(history)) if history.span != HistoryScope::Everything);
-    let events = (is_of_changes && room >= 100).then_some((Action::Timeline, "all events"));
-    for (action, label) in events.into_iter().chain(out).chain(tour).chain(always) {
+    for (action, label) in out.into_iter().chain(tour).chain(always) {
         if let Some(key) = key(action).filter(|_| state.modal.is_none()) {
             let label = if room < 100 && action == Action::Palette { "" } else { label };
             last.push(FooterKey {
@@ -226,6 +223,7 @@ fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
         (Dialog::Ask(question), Action::Open) => return answer(state, question.what),
         (Dialog::Ask(_), Action::Back) => "cancel",
         (Dialog::Images(_) | Dialog::NodeActions(..), Action::Open) => "plan it",
+        (Dialog::Detail(TextDialog { copy: Some(text), .. }), Action::Copy) => return format!("copy {}", text.what),
         (Dialog::Login(_), Action::Open) => "log in",
         (Dialog::Themes(..), Action::Open) => "use this theme",
         (Dialog::Palette(_), Action::Open) => "go",
@@ -311,6 +309,7 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         // Near the front if a registry refuses something; otherwise nobody needs this key.
         Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), one),
         Action::Login => {}
+        Action::Copy if !one.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::AcceptUnverified
         | Action::StopFirst

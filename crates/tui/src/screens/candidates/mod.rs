@@ -271,7 +271,7 @@ fn details(model: &Model, screen: &CandidatesState) -> Option<TextDialog> {
     lines.push(format!("registry {}", pullable(one, row).0));
     lines.extend(more.split(" · ").map(|part| format!("         {part}")));
     let title = format!("image of {}", clean(&screen.name));
-    Some(TextDialog { title, lines, top: 0 })
+    Some(TextDialog::new(title, lines))
 }
 
 /// Returns the height of the list in lines; each image takes one line.

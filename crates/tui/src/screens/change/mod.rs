@@ -462,7 +462,7 @@ impl Screen for ChangeScreenState {
 const NEWER: &str = "a newer pinnace made this change; update this one first";
 
 /// The reason why a rollback would change nothing.
-const REPLACED: &str = "nothing is left to roll back: no unit has what the change set";
+const REPLACED: &str = "nothing is left to roll back: the change's values are nowhere in force";
 
 /// Checks whether the change on the screen can take an order now.
 fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
@@ -699,6 +699,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
-    let title = planned.map_or_else(|| format!("unit {}", at + 1), |step| clean(&step.name));
-    Some(TextDialog { title, lines, top: 0 })
+    lines.extend(planned.into_iter().flat_map(|step| crate::widgets::unit_details::effects(step, model.now)));
+    let title = planned.map_or_else(|| format!("step {}", at + 1), |step| clean(&step.name));
+    Some(TextDialog::new(title, lines))
 }

@@ -4,12 +4,14 @@
 //! ```text
 //!  change of database storefront · 17.9-…-2@1f2e                                        1 of 2 steps · 00:31
 //!  ━━━━━━━━━━━━━━━━━━━━─────────────────  62 % · 1 of 2 new tasks running · the last step took 00:19
-//!  ● 1  n1 on host-2   17.9 → 18.3@ab12   ✓ check 0.2s  ✓ update 02:15:01  ◐ converge 00:24  · settle
+//!  ● 1  n1 on host-2   17.9 → 18.3@ab12   ✓ check 0.2s  ✓ update 02:15:01  ◐ starting 00:24  · watching
 //! ```
 
 mod outcome;
 mod unit;
 
+use crate::layout::Area as _;
+use crate::model::changes::name_cells;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -28,13 +30,13 @@ use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::model::advance::{ChangeAdvance, WHOLE};
 use crate::model::changes::{ChangeStage, StopRequest, find};
 use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
 use crate::widgets::unit_details::{self, parts};
 use crate::wrap::{middle, width, wrapped};
+use pinnace_core::change::{ChangeAdvance, WHOLE};
 
 /// Draws the change screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {
@@ -52,15 +54,17 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             ),
         );
     };
-    let (area, details) = unit_details::parts(area, model, &screen.group);
+    let whole = ChangeView::new(area, model, theme, screen, &seen);
+    draw(frame, area, 0, &whole.title());
+    if let Some(bar) = whole.bar() {
+        draw(frame, area, 1, &bar);
+    }
+    let (area, mut details) = unit_details::parts(area, model, &screen.group);
+    let _ = details.take_top(u16::try_from(whole.first_row()).unwrap_or(0));
     let page = ChangeView::new(area, model, theme, screen, &seen);
     let focus = page.focus().unwrap_or(0);
     if let Some((plan, step)) = seen.plan.and_then(|plan| Some((plan, plan.steps.get(focus)?))) {
-        unit_details::view(frame, details, theme, |lines| page.details(lines, plan, (focus, step)));
-    }
-    draw(frame, area, 0, &page.title());
-    if let Some(bar) = page.bar() {
-        draw(frame, area, 1, &bar);
+        unit_details::view(frame, details, model, theme, |lines| page.details(lines, plan, (focus, step)));
     }
     let notes = page.notes();
     for (row, line) in notes.iter().enumerate() {
@@ -81,6 +85,8 @@ pub(crate) struct ChangeView<'a> {
     seen: &'a ShownChange<'a>,
     screen: &'a ChangeScreenState,
     room: usize,
+    /// The width of the step names, in cells.
+    names: usize,
     /// The most tasks that are listed.
     tasks: usize,
 }
@@ -94,7 +100,8 @@ impl<'a> ChangeView<'a> {
         seen: &'a ShownChange<'a>,
     ) -> Self {
         let room = usize::from(area.width).saturating_sub(1);
-        Self { model, theme, seen, screen, room, tasks: (usize::from(area.height) / 3).max(8) }
+        let names = name_cells(seen.plan.iter().flat_map(|plan| &plan.steps), room.saturating_sub(22));
+        Self { model, theme, seen, screen, room, names, tasks: (usize::from(area.height) / 3).max(8) }
     }
 
     fn pen(&self) -> LineBuilder<'a> {
@@ -132,7 +139,7 @@ impl<'a> ChangeView<'a> {
         let done = progress.steps.iter().filter(|step| step.state == StepState::Done).count();
         let group = &self.screen.group;
         let mut text =
-            if all == 0 { "no units".to_owned() } else { format!("{done} of {all} {}", plural(all, "unit")) };
+            if all == 0 { "no steps".to_owned() } else { format!("{done} of {all} {}", plural(all, self.noun())) };
         if let (Some(begun), None) = (progress.begun, &progress.ended) {
             text = format!("{text} · {}", span(self.model.now.since(begun)));
         }
@@ -184,7 +191,7 @@ impl<'a> ChangeView<'a> {
         if is_stopping && progress.ended.is_none() && progress.asking.is_none() {
             let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Stop);
             let again = key.map(|key| format!("; press {key} again to detach at once")).unwrap_or_default();
-            let text = format!("The change stops after the current unit{again}.");
+            let text = format!("The change stops after the current {}{again}.", self.noun());
             if let Some(step) = self.seen.unstoppable() {
                 let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
                 let back = key.map(|key| format!(" {key} rolls it back now.")).unwrap_or_default();
@@ -231,7 +238,7 @@ impl<'a> ChangeView<'a> {
     fn asked(&self, question: &Question) -> String {
         let unit = |at: &usize| {
             let unit = self.seen.plan.and_then(|plan| plan.steps.get(*at));
-            unit.map_or_else(|| format!("unit {}", at + 1), Step::short_name)
+            unit.map_or_else(|| format!("step {}", at + 1), Step::short_name)
         };
         let runs = |at: &usize| {
             let state = self.seen.progress.steps.get(*at).map(|unit| unit.state);
@@ -257,7 +264,7 @@ impl<'a> ChangeView<'a> {
                 let done = self.seen.progress.steps.iter().filter(|unit| unit.state == StepState::Done).count();
                 let all = self.seen.plan.map_or(0, |plan| plan.active().count());
                 let verb = if done == 1 { "is" } else { "are" };
-                format!("{done} of {all} {} {verb} done. Continue with the next?", plural(all, "unit"))
+                format!("{done} of {all} {} {verb} done. Continue with the next?", plural(all, self.noun()))
             }
         }
     }
@@ -332,12 +339,7 @@ impl<'a> ChangeView<'a> {
             return;
         }
         lines.push(Line::default());
-        self.say(StyleRole::Dim, &format!("by {}", clean(&progress.by)), lines);
-        self.say(
-            StyleRole::Dim,
-            "journaled in the swarm and on this machine; you can resume it from any manager node",
-            lines,
-        );
+        self.say(StyleRole::Dim, &format!("by {} · any manager can resume it", clean(&progress.by)), lines);
     }
 
     /// Builds the line that shows how far the change is; `None` unless it runs here and waits for no answer.
@@ -360,7 +362,7 @@ impl<'a> ChangeView<'a> {
             pen.put(StyleRole::Dim, &format!(" · {} of {} new tasks run", advance.tasks, advance.all_tasks));
         }
         if let Some(last) = advance.last {
-            pen.put(StyleRole::Dim, &format!(" · the last unit took {}", span(last)));
+            pen.put(StyleRole::Dim, &format!(" · the last one took {}", span(last)));
         }
         Some(pen.line())
     }

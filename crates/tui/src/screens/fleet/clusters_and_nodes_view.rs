@@ -1,6 +1,9 @@
 //! The view of clusters and nodes: a left pane if the width allows it, else
 //! one line, or the whole body while focused.
 
+use super::node_pane::spread_note;
+use crate::widgets::line_builder::edge;
+use crate::wrap::wrapped;
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Node, NodeState};
@@ -20,7 +23,7 @@ use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
 use crate::wrap::{middle, width};
 
-/// The width of the column with the names of nodes, in cells.
+/// The least width of the column with the names of nodes, in cells.
 const NAME: usize = 23;
 
 /// Draws the left pane: clusters above, nodes below.
@@ -30,6 +33,7 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         draw(frame, area, at, &plain_line(theme, room, 1, StyleRole::TableHeader, text));
     };
     let list = Rect { width: area.width.saturating_sub(2), ..area };
+    edge(frame, Rect { x: area.right().saturating_sub(1), width: 1, ..area }, theme, ascii(model));
     title(frame, 0, "CLUSTERS");
     let mut at = 1;
     // Many clusters leave half of the pane to the nodes.
@@ -67,7 +71,8 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     let marked = marks::count_of_nodes(model, fleet).map(|count| format!("  {}", count.text)).unwrap_or_default();
     title(frame, at, &format!("NODES{order}{marked}"));
     at += 1;
-    let page = usize::from(area.height).saturating_sub(at);
+    let below = draw_spread(frame, list, at + nodes.len(), spread_note(model, fleet), theme);
+    let page = usize::from(area.height).saturating_sub(at + below);
     let top = if fleet.pane == FocusedPane::Nodes { (fleet.node + 1).saturating_sub(page) } else { 0 };
     for (index, node) in nodes.iter().enumerate().skip(top).take(page) {
         if index + 1 < nodes.len() && index + 1 == top + page {
@@ -86,6 +91,17 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         }
         at += 1;
     }
+}
+
+/// Draws the note on the spread below a list of so many lines, or at the bottom; returns the lines that it takes.
+fn draw_spread(frame: &mut Frame<'_>, area: Rect, lines: usize, note: Option<String>, theme: &Theme) -> usize {
+    let room = usize::from(area.width);
+    let pieces = note.map(|note| wrapped(&note, room.saturating_sub(1))).unwrap_or_default();
+    let first = (lines + 1).min(usize::from(area.height).saturating_sub(pieces.len()));
+    for (at, piece) in pieces.iter().enumerate() {
+        draw(frame, area, first + at, &plain_line(theme, room, 1, StyleRole::Waiting, piece));
+    }
+    pieces.len()
 }
 
 /// Returns a node's symbol, word and role; that it is well is not known while its cluster does not answer.
@@ -167,6 +183,7 @@ pub fn line(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState
     let needed = cells_of_other_clusters(model);
     // The other clusters are worth more than the key that leads to the nodes.
     let nodes = nodes(model, fleet);
+    let key_of_nodes = if fleet.uneven.is_some() { format!("{key_of_nodes} (uneven)") } else { key_of_nodes };
     let with_key = nodes_line(&nodes, &key_of_nodes, LineBuilder::new(theme, room), model);
     let without = nodes_line(&nodes, "", LineBuilder::new(theme, room), model);
     let has_clusters = needed > 0 && without.room() >= needed;
@@ -247,10 +264,12 @@ pub fn full(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState
     let (of_clusters, of_nodes) = (clusters_table(model, room), nodes_table(model, fleet, room));
     draw(frame, area, 0, &if clusters { of_clusters.heading(theme) } else { of_nodes.heading(theme) });
     if !clusters {
-        marks_view::count(frame, area, marks::count_of_nodes(model, fleet), theme, NAME);
+        marks_view::count(frame, area, marks::count_of_nodes(model, fleet), theme, name_cells(model, room));
     }
     let list = Rect { y: area.y + 1, height: area.height.saturating_sub(1), ..area };
-    let page = usize::from(list.height);
+    let note = spread_note(model, fleet).filter(|_| !clusters);
+    let page =
+        usize::from(list.height).saturating_sub(draw_spread(frame, list, model.world().nodes.len(), note, theme));
     let (chosen, len) = if clusters {
         (model.clusters.place(fleet.cluster), model.clusters.count())
     } else {
@@ -295,13 +314,19 @@ fn clusters_table(model: &Model, room: usize) -> TableColumns<'_, ClusterState> 
     TableColumns::new(room, vec![name.after(1), link, endpoint])
 }
 
+/// Returns the width of the column with the names of nodes.
+fn name_cells(model: &Model, room: usize) -> usize {
+    let longest = model.world().nodes.values().map(|node| width(&node.hostname) + 3).max().unwrap_or(0);
+    longest.min(room.saturating_sub(45)).max(NAME)
+}
+
 fn nodes_table<'a>(model: &'a Model, fleet: &'a FleetState, room: usize) -> TableColumns<'a, Node> {
     let order = |order: NodeOrder, ascends| {
         if fleet.node_order == order { symbols::order(ascends, ascii(model)) } else { "" }
     };
-    let name = Column::left("NODES", NAME, |pen, node: &Node, _| {
+    let name = Column::left("NODES", name_cells(model, room), |pen, node: &Node, cells| {
         let (sign, _, role) = sign_of(node, model);
-        pen.put(role, sign).gap(1).column(StyleRole::Text, &middle(&clean(&node.hostname), 20), 20);
+        pen.put(role, sign).gap(1).column(StyleRole::Text, &middle(&clean(&node.hostname), cells - 3), cells - 3);
     });
     let role = Column::left("ROLE", 9, |pen, node: &Node, cells| {
         pen.column(StyleRole::Text, if node.leader { "leader" } else { node.role.as_str() }, cells);

@@ -9,13 +9,14 @@ pub(crate) mod marks;
 mod marks_view;
 mod mouse;
 pub(crate) mod moved_cursor;
-mod node_pane;
+pub(crate) mod node_pane;
 pub mod order;
 mod row_motion;
 pub(crate) mod row_view;
 pub mod rows;
 mod view;
 
+use pinnace_core::spread::UnevenSpread;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -116,6 +117,10 @@ pub struct FleetState {
     pub node_id: Option<NodeId>,
     /// The node whose details stand beside the list, with the report on it.
     pub node_details: Option<WatchedNode>,
+    /// What is unevenly spread over the nodes, as of the last look at it.
+    pub(crate) uneven: Option<UnevenSpread>,
+    /// The cluster and the time of that look.
+    pub(crate) spread_seen: Option<(ClusterId, Time)>,
 }
 
 /// Returns the place of the row to select without a choice: the first service in trouble, else the first unfinished
@@ -256,6 +261,13 @@ impl Screen for FleetState {
 
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
+            Action::Redeploy if self.pane == FocusedPane::Nodes => {
+                let uneven = self
+                    .uneven
+                    .as_ref()
+                    .ok_or_else(|| Unavailable::Obstacle("no service would be spread better by it".into()))?;
+                Ok(Intent::Plan(uneven.goals().map(|goal| (model.active, goal)).collect()))
+            }
             // Thousands can be marked, so their goals are made only when the key is pressed.
             _ if marked_actions::changes_services(action) && marked_actions::has_marks(model, self) => {
                 marked_actions::is_possible(model, self, action).map(|()| Intent::Local(action))
@@ -350,6 +362,8 @@ impl Screen for FleetState {
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
         let label = match action {
+            Action::Redeploy if is_on_nodes => return Some(format!("spread {}", self.uneven.as_ref()?.counted())),
+            Action::NextPane if self.pane == FocusedPane::Services => "nodes",
             _ if has_marks && marked_actions::changes_services(action) => {
                 return Some(marked_actions::label(model, self, action));
             }
@@ -384,6 +398,7 @@ impl Screen for FleetState {
         let is_on_rows = self.pane == FocusedPane::Services;
         match action {
             _ if !is_possible && !is_on_rows && model.focus.dialog.is_none() => FooterPlace::Hidden,
+            Action::Redeploy if self.pane == FocusedPane::Nodes => FooterPlace::Leading(&[Action::NodeActions]),
             _ if MAIN.contains(&action) && marked_actions::has_marks(model, self) => FooterPlace::Leading(MAIN),
             Action::AllClusters | Action::FlatList if !is_possible || !is_on_rows => FooterPlace::Hidden,
             Action::FlatList if !model.all_clusters => FooterPlace::Hidden,
@@ -688,7 +703,7 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
     if title.is_empty() {
         "current problem".clone_into(&mut title);
     }
-    TextDialog { title, lines, top: 0 }
+    TextDialog::new(title, lines)
 }
 
 /// Returns the service rows of a cluster on the screen.

@@ -1,11 +1,13 @@
 //! The pane of the nodes: its cursor, and its keys.
 
 use crate::action::Action;
+use crate::action::KeyContext;
 use crate::model::Model;
 use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;
 use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
+use pinnace_core::spread::UnevenSpread;
 
 /// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
@@ -44,4 +46,24 @@ pub(super) fn filter_by_node(model: &mut Model, fleet: &mut FleetState) -> bool 
         set_filter(model, fleet, &format!("node:{host}{cluster}"));
     }
     host.is_some()
+}
+
+/// Looks at the spread of the tasks, at most once a second. In a large swarm that is worth its time only while the nodes are focused.
+pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
+    const LARGE: usize = 300;
+    let is_recent = |(cluster, at): (_, _)| cluster == model.active && model.now.since(at).as_secs() < 1;
+    if !model.is_at_home() || (fleet.pane != FocusedPane::Nodes && model.world().services.len() > LARGE) {
+        (fleet.uneven, fleet.spread_seen) = (None, None);
+    } else if !fleet.spread_seen.is_some_and(is_recent) {
+        (fleet.uneven, fleet.spread_seen) = (UnevenSpread::of(model.world()), Some((model.active, model.now)));
+    }
+}
+
+/// Says that tasks are unevenly spread, and while the nodes are focused, which key helps.
+pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<String> {
+    let uneven = fleet.uneven.as_ref()?;
+    let key =
+        model.config.keymap.keys_for(KeyContext::Fleet, Action::Redeploy).filter(|_| fleet.pane == FocusedPane::Nodes);
+    let offer = key.map(|key| format!("; {key} redeploys {}", uneven.counted())).unwrap_or_default();
+    Some(uneven.describe() + &offer)
 }

@@ -45,19 +45,58 @@ const STATE_FROM: usize = 72;
 
 pub(crate) const DIGEST_FROM: usize = 92;
 
+/// The cells that the names and the tags on the screen need.
+struct Needs {
+    name: usize,
+    tag: usize,
+}
+
+impl Needs {
+    fn of(model: &Model, fleet: &FleetState) -> Self {
+        let mut needs = Self { name: 8, tag: 0 };
+        for placed in super::cluster_lists::rows_on(model, fleet, fleet.top..fleet.top + super::page(model, fleet)) {
+            match placed.row {
+                FleetRow::Service(row) => {
+                    let host = row.host.as_ref().map_or(0, |host| width(host) + 3);
+                    let badge =
+                        row.marks.iter().find(|mark| !is_minor(**mark)).map_or(0, |mark| width(mark.label()) + 2);
+                    needs.name = needs.name.max(width(&row.label) + host + 1);
+                    needs.tag = needs.tag.max(width(&short(&row.image)) + badge);
+                }
+                // The name of a group also has the cells of the states, and may give up its kind.
+                FleetRow::Group(row) => needs.name = needs.name.max(width(&row.group.name).saturating_sub(11)),
+                _ => {}
+            }
+        }
+        needs
+    }
+}
+
+/// Returns whether a badge needs no action now.
+fn is_minor(badge: Badge) -> bool {
+    matches!(badge, Badge::ByTag | Badge::TagMoved | Badge::TagRemoved | Badge::BaseOld)
+}
+
 impl<'a> FleetColumns<'a> {
     /// Lays out the columns for a width of `room` cells.
     pub(crate) fn of(model: &'a Model, fleet: &'a FleetState, room: usize) -> Self {
         let fixed = LEAD + TASKS + 3;
         let (word, since) = if room >= STATE_FROM { (11, 7) } else { (0, 0) };
-        let (digest, from) = if room >= DIGEST_FROM { (9, 9) } else { (0, 0) };
-        let cluster = cluster_cells(model, fleet, room);
+        let (cluster, needs) = (cluster_cells(model, fleet, room), Needs::of(model, fleet));
+        // Names and tags come before digests and pins.
+        let has_digests = room >= DIGEST_FROM.max(fixed + word + since + cluster + needs.name + needs.tag + 18);
+        let (digest, from) = if has_digests { (9, 9) } else { (0, 0) };
+        let digests_from = if has_digests { 0 } else { usize::MAX };
         let left = room.saturating_sub(fixed + word + since + digest + from + cluster);
         // The heading of the last column takes its cells from the images, not from the names.
         // In a flat list, the name of a database stands beside that of its node.
         let fifths = if cluster > 0 { 3 } else { 2 };
         let name = ((left + since.saturating_sub(5)) * fifths / 5).clamp(8, 36);
-        let image = left.saturating_sub(name).min(48);
+        // Each gives the other what it does not need itself.
+        let name = name
+            .min(left.saturating_sub(needs.tag).max(needs.name))
+            .max(needs.name.min(left.saturating_sub(needs.tag)));
+        let image = left.saturating_sub(name).min(needs.tag.max(48));
         let services = LEAD + word + name;
         let tasks = Column::right("TASKS", TASKS, |row| (tasks_role(row), tasks(row)));
         let since = Column::right("SINCE", 7, |row: &ServiceRow| {
@@ -76,8 +115,8 @@ impl<'a> FleetColumns<'a> {
             Column::left("IMAGE", image, move |pen, row, cells| image_and_marks(pen, row, cells, digest > 0))
                 .after(2)
                 .sorted(sign(FleetOrder::Image)),
-            Column::left("DIGEST", 8, digest_cell).after(1).from(DIGEST_FROM),
-            Column::left("PIN", 8, pin_cell).after(1).from(DIGEST_FROM),
+            Column::left("DIGEST", 8, digest_cell).after(1).from(digests_from),
+            Column::left("PIN", 8, pin_cell).after(1).from(digests_from),
             since.from(STATE_FROM).sorted(sign(FleetOrder::Since)),
         ];
         if cluster > 0 {
@@ -152,8 +191,9 @@ fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_
     let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open, ascii(model)) };
     pen.gap(1).put(StyleRole::Dim, fold).gap(1);
     let trouble = row.state.is_trouble();
-    let kind = row.group.kind.as_str();
-    let most = columns.services.saturating_sub(5 + kind.len() + 3);
+    let most = columns.services.saturating_sub(if row.open { 4 } else { 6 });
+    let kind =
+        Some(row.group.kind.as_str()).filter(|kind| width(&row.group.name) + kind.len() < most).unwrap_or_default();
     if !row.open {
         let known = if row.is_old { HealthState::Unknown } else { row.state };
         pen.put(symbols::state_role(known), symbols::state(known, ascii(model))).gap(1);
@@ -235,7 +275,10 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     // The name of a database, which only a flat list has here, is worth more than the node.
     let is_dropped = row.cluster.is_some() && width(&row.label) + width(&host) >= most;
     let host = if is_dropped { String::new() } else { host };
-    let label = middle(&row.label, most.saturating_sub(1 + width(&host).min(most / 2)));
+    let label = middle(
+        &row.label,
+        most.saturating_sub(1 + width(&host).min(most / 2)).max(width(&row.label).min(most * 2 / 3)),
+    );
     pen.put(text_role(row), &label);
     pen.put(StyleRole::Dim, &end(&host, cells.saturating_sub(before - pen.room() + 1)));
 }
@@ -279,8 +322,7 @@ fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by
         note = marks.first().map_or(String::new(), |mark| mark.label().to_owned());
     }
     let note_cells = if note.is_empty() { 0 } else { width(&note) + 2 };
-    let only_by_tag =
-        marks.iter().all(|mark| matches!(mark, Badge::ByTag | Badge::TagMoved | Badge::TagRemoved | Badge::BaseOld));
+    let only_by_tag = marks.iter().all(|mark| is_minor(**mark));
     // What needs no action now is shown only if the image need not be cut for it.
     if note_cells == 0 || (only_by_tag && width(&text) + note_cells > cells) {
         pen.put(text_role(row), &left_middle(&text, cells));
@@ -388,10 +430,10 @@ fn changed_words(words: &str, model: &Model, room: usize) -> String {
 fn apart(from: &str, to: &str) -> (String, String) {
     let (before, after) = (short(from), short(to));
     if before != after {
-        return (middle(&before, 40), middle(&after, 40));
+        return (before, after);
     }
     let digest = |text: &str| digest_of(text).map_or("tag only".to_owned(), |digest| format!("@{}", digest.short()));
-    (format!("{} {}", middle(&before, 30), digest(from)), digest(to))
+    (format!("{} {}", before, digest(from)), digest(to))
 }
 
 /// Writes a problem into `room` cells; with `aged`, its age is never cut off.

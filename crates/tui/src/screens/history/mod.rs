@@ -2,6 +2,7 @@
 
 mod view;
 
+use pinnace_core::history::{Episode, episodes};
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::finding::Severity;
@@ -40,15 +41,24 @@ use crate::{layout, motion};
 pub(crate) const HISTORY_SUMMARY: u16 = 2;
 
 /// One entry of the list.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct HistoryRow<'a> {
     /// The change, or the event that no change explains.
     pub entry: TimelineEntry<'a>,
     /// True if the change's steps are shown below it.
     pub open: bool,
+    /// The sum of the events that belong to it, which are rows of their own while it is open; empty if there are none.
+    pub summary: String,
+    /// Set if it belongs to an entry above.
+    pub is_part: bool,
 }
 
-impl HistoryRow<'_> {
+impl<'a> HistoryRow<'a> {
+    /// Makes the row of an entry on its own.
+    pub(crate) fn plain(entry: TimelineEntry<'a>) -> Self {
+        Self { entry, open: false, summary: String::new(), is_part: false }
+    }
+
     /// Returns the number of lines that the item takes.
     pub fn lines(&self) -> usize {
         let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
@@ -107,8 +117,8 @@ pub struct HistoryState {
     /// The range of changes listed.
     pub span: HistoryScope,
     pub filter: TextFilter,
-    /// The ids of the changes whose steps are shown.
-    pub open: BTreeSet<ChangeId>,
+    /// The entries that are unfolded.
+    pub(crate) open: Vec<HistoryRowId>,
     /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
     pub(crate) chosen: Option<HistoryRowId>,
     /// The first line shown.
@@ -120,8 +130,25 @@ impl HistoryState {
     pub(crate) fn items<'a>(&self, world: &'a World) -> Vec<HistoryRow<'a>> {
         let entries = entries(world, &self.span).into_iter();
         let passing = entries.filter(|entry| self.filter.passes_by_words(|word| mentions(entry, word)));
-        let is_open = |entry: &TimelineEntry<'_>| entry.change().is_some_and(|it| self.open.contains(&it.slot.change));
-        passing.map(|entry| HistoryRow { entry, open: is_open(&entry) }).collect()
+        let passing: Vec<_> = passing.collect();
+        let alone = |entry: &TimelineEntry<'a>| Episode { entry: *entry, parts: Vec::new() };
+        // What somebody looks for is not hidden.
+        let all = if self.filter.is_empty() { episodes(&passing) } else { passing.iter().map(alone).collect() };
+        let mut rows = Vec::with_capacity(all.len());
+        for episode in all {
+            let row = HistoryRow { summary: episode.summary(), ..HistoryRow::plain(episode.entry) };
+            let open = self.open.iter().any(|id| row.is(id));
+            rows.push(HistoryRow { open, ..row });
+            let parts = episode.parts.into_iter().filter(|_| open);
+            rows.extend(parts.map(|entry| HistoryRow { is_part: true, ..HistoryRow::plain(entry) }));
+        }
+        rows
+    }
+
+    /// Returns whether the entry under the cursor has events that belong to it.
+    fn has_parts(&self, model: &Model) -> bool {
+        let items = items(model, self);
+        items.get(self.at(&items)).is_some_and(|item| !item.summary.is_empty())
     }
 
     /// Returns the index of the entry under the cursor; the first one if the chosen one is gone.
@@ -160,14 +187,14 @@ impl HistoryState {
         let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
         let chosen = newest_of.and_then(|group| {
             let entries = entries(&model.clusters[cluster].world, &HistoryScope::Group(group));
-            entries.first().map(|entry| HistoryRow { entry: *entry, open: false }.id())
+            episodes(&entries).first().map(|episode| HistoryRow::plain(episode.entry).id())
         });
-        Self { cluster, span, filter, open: BTreeSet::new(), chosen, top: 0 }
+        Self { cluster, span, filter, open: Vec::new(), chosen, top: 0 }
     }
 
     /// Makes the history of a whole cluster with the cursor on a change, and its steps shown.
     pub(crate) fn at_change(cluster: ClusterId, change: ChangeId) -> Self {
-        let (open, chosen) = ([change.clone()].into(), Some(HistoryRowId::Change(change)));
+        let (open, chosen) = (vec![HistoryRowId::Change(change.clone())], Some(HistoryRowId::Change(change)));
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
     }
 
@@ -281,7 +308,8 @@ impl Screen for HistoryState {
             Action::Rollback if selection.change.is_some() => {
                 commands::undo_change(model, selection).map(|(_, plan)| plan)
             }
-            Action::Timeline if self.span == HistoryScope::Everything => Ok(Intent::Local(action)),
+            Action::Timeline | Action::History => Ok(Intent::Local(action)),
+            Action::Open if self.has_parts(model) => Ok(Intent::Local(action)),
             Action::Open | Action::Details | Action::Copy if chosen(model, self).is_none() => Err(Unavailable::NoRow),
             Action::Open => match self.destination(model, selection) {
                 Some(destination) => Ok(Intent::Open(destination)),
@@ -300,22 +328,20 @@ impl Screen for HistoryState {
         let list = items(model, self);
         let here = self.at(&list);
         let change = list.get(here).and_then(|item| Some(item.entry.change()?.slot.change.clone()));
+        let unfolds = list.get(here).filter(|item| change.is_some() || !item.summary.is_empty()).map(HistoryRow::id);
         let moved = motion::moved(action, here, list.len(), page).map(|at| list.get(at).map(HistoryRow::id));
         match action {
-            // It is this screen.
-            Action::Timeline => {}
+            Action::Timeline => self.span = HistoryScope::Everything,
+            Action::History => self.span = HistoryScope::All,
             Action::Copy => copy_record(model, self, change, effects),
             Action::Filter => return ActionOutcome::prompt(FooterInputPurpose::Filter),
             Action::Details => return ActionOutcome::show(details(model, self)),
-            Action::Open if self.has_only_details(model) => return ActionOutcome::show(details(model, self)),
+            Action::Open if unfolds.is_none() => return ActionOutcome::show(details(model, self)),
             Action::Open | Action::Left | Action::Right => {
-                let Some(change) = change else { return ActionOutcome::NotMine };
-                let open = self.open.contains(&change);
-                if open && action != Action::Right {
-                    self.open.remove(&change);
-                } else if action != Action::Left {
-                    self.open.insert(change);
-                }
+                let Some(id) = unfolds else { return ActionOutcome::NotMine };
+                let opens = action == Action::Right || (action == Action::Open && !self.open.contains(&id));
+                self.open.retain(|other| *other != id);
+                self.open.extend(opens.then_some(id));
             }
             Action::ClearFilter => set_filter(self, ""),
             _ => {
@@ -334,6 +360,8 @@ impl Screen for HistoryState {
         let label = match action {
             Action::Rollback if selection.change.is_some() => "undo this change",
             Action::Copy => "copy record",
+            Action::History => "changes",
+            Action::Open if self.has_parts(model) => "fold/unfold",
             Action::Open => match self.destination(model, selection) {
                 Some(Destination::Node { .. }) => "open node",
                 Some(Destination::Change { .. }) => "open the change",
@@ -348,7 +376,9 @@ impl Screen for HistoryState {
 
     fn footer_place(&self, model: &Model, action: Action, _: bool) -> FooterPlace {
         // Another key shows them as well.
-        if action == Action::Details && self.has_only_details(model) { FooterPlace::Hidden } else { FooterPlace::Usual }
+        let is_repeated = action == Action::Details && self.has_only_details(model) && !self.has_parts(model);
+        // The line above the list names the keys of its two filters.
+        if is_repeated || action == Action::History { FooterPlace::Hidden } else { FooterPlace::Usual }
     }
 
     fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
@@ -450,7 +480,7 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
         lines.extend(by.into_iter().chain(when));
         lines.push(item.describe_at(model.offset));
         lines.extend(item.edits().into_iter().map(|edit| format!("edited   {edit}")));
-        return Some(TextDialog { title: "event".to_owned(), lines, top: 0 });
+        return Some(TextDialog::new("event".to_owned(), lines));
     };
     let labels = &entry.slot.labels;
     let mut lines = vec![
@@ -476,7 +506,7 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
     if let Some(record) = &entry.record {
         lines.extend(changed_services(entry, &record.plan));
     }
-    Some(TextDialog { title: "change".to_owned(), lines, top: 0 })
+    Some(TextDialog::new("change".to_owned(), lines))
 }
 
 /// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.

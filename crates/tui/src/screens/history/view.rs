@@ -1,5 +1,6 @@
 //! The view of the history: time, outcome, group, effect, operator and reason of each change.
 
+use crate::widgets::timeline_table::TimelineRow;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::image::{apart, short};
 use pinnace_core::journal::ChangeEntry;
@@ -58,6 +59,19 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let top = parts.summary;
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(1);
+    for (action, span, name) in
+        [(Action::History, HistoryScope::All, "changes"), (Action::Timeline, HistoryScope::Everything, "all events")]
+    {
+        let key = model.config.keymap.keys_for(KeyContext::History, action).map(ToString::to_string);
+        pen.put(StyleRole::Key, &key.unwrap_or_default()).gap(1);
+        if screen.span == span {
+            pen.put(StyleRole::Title, &format!("[{name}]"))
+        } else {
+            pen.put(StyleRole::Text, name)
+        };
+        pen.gap(2);
+    }
+    pen.gap(1);
     let world = &model.clusters[screen.cluster].world;
     match list.len() {
         0 if screen.filter.is_empty() || !world.knows_journal() => {
@@ -66,16 +80,10 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         }
         0 => pen.put(StyleRole::Dim, "nothing matches the filter"),
         _ => {
-            let order = narrowed_to(&screen.span).map_or(", newest first".to_owned(), |what| format!(" of {what}"));
+            let order = narrowed_to(&screen.span).map(|what| format!(" of {what}")).unwrap_or_default();
             pen.put(StyleRole::Dim, &format!("{}{order}", count(&list, &screen.span)))
         }
     };
-    let is_narrowed = narrowed_to(&screen.span).is_some();
-    let key = model.config.keymap.keys_for(KeyContext::History, Action::Timeline);
-    if let Some(key) = key.filter(|_| is_narrowed || (!list.is_empty() && screen.span != HistoryScope::Everything)) {
-        let what = if is_narrowed { " shows the whole cluster" } else { " shows all events" };
-        pen.put(StyleRole::Dim, " · ").put(StyleRole::Key, &key.to_string()).put(StyleRole::Dim, what);
-    }
     if !screen.filter.is_empty() {
         pen.gap(3).put(StyleRole::Match, &format!("filter: {}", screen.filter.typed()));
     }
@@ -107,12 +115,18 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
 
 fn of_item<'a>(
     item: &HistoryRow<'a>,
-    table: &TableColumns<'_, TimelineEntry<'a>>,
+    table: &TableColumns<'_, TimelineRow<'a>>,
     model: &Model,
     theme: &Theme,
     room: usize,
 ) -> Vec<Line<'static>> {
-    let mut lines = vec![table.line(&item.entry, theme)];
+    let sign = match (item.is_part, item.summary.is_empty()) {
+        (true, _) => symbols::below(ascii(model)),
+        (false, false) => symbols::fold(item.open, ascii(model)),
+        (false, true) => "",
+    };
+    let row = TimelineRow { entry: item.entry, sign, summary: item.summary.clone() };
+    let mut lines = vec![table.line(&row, theme)];
     let Some(change) = item.entry.change().filter(|_| item.open) else { return lines };
     match &change.record {
         Some(record) if !record.plan.steps.is_empty() => {

@@ -189,7 +189,7 @@ impl Screen for OutdatedState {
             Action::Open => return ActionOutcome::Then(self.plan(model)),
             Action::Details => {
                 let title = self.row().map(|row| clean(&row.name)).unwrap_or_default();
-                return ActionOutcome::show(Some(TextDialog { title, lines: self.about(model.now), top: 0 }));
+                return ActionOutcome::show(Some(TextDialog::new(title, self.about(model.now))));
             }
             Action::MarkAll => self.mark_safe(),
             Action::Left | Action::Right => self.levels.extend(self.beside(action)),

@@ -514,7 +514,7 @@ fn details(screen: &PinsState) -> Option<TextDialog> {
     });
     let lines = lines.collect();
     let title = if here { format!("line {}", line + 1) } else { "all findings".to_owned() };
-    Some(TextDialog { title, lines, top: 0 })
+    Some(TextDialog::new(title, lines))
 }
 
 /// Restores the pins in force, or the template; undo takes this back like an edit.

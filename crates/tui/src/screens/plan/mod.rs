@@ -5,6 +5,7 @@ mod parts;
 pub(crate) mod readiness;
 mod view;
 
+use crate::widgets::unit_details::effects;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -69,8 +70,8 @@ pub struct PlanState {
     pub at: usize,
     /// The index of the chosen part of that step; `None` on the step itself.
     part: Option<usize>,
-    /// The indices of the steps that the operator folded or unfolded, contrary to the default.
-    pub folded: BTreeSet<usize>,
+    /// The indices of the steps that the operator unfolded.
+    pub unfolded: BTreeSet<usize>,
     /// The queries that the staleness check of a complete plan still needs.
     pub second: BTreeSet<FactQuery>,
     /// The plans of the same action for other groups.
@@ -116,7 +117,7 @@ impl PlanState {
             named: None,
             at: 0,
             part: None,
-            folded: BTreeSet::new(),
+            unfolded: BTreeSet::new(),
             second: BTreeSet::new(),
             others: OtherGroups::default(),
         };
@@ -243,13 +244,7 @@ impl PlanState {
         self.options.order = steps.iter().filter_map(Step::service).map(|of| of.id.clone()).collect();
         self.shown.plan.id = identity(&self.shown.plan);
         self.at = to;
-        self.folded.clear();
-    }
-
-    /// Returns whether a step's reasons and effects are shown; `is_short` is set if few steps are listed.
-    pub fn is_open(&self, at: usize, is_short: bool) -> bool {
-        let active = self.shown.plan.steps.get(at).is_some_and(|step| step.action != StepAction::None);
-        (active && is_short) != self.folded.contains(&at)
+        self.unfolded.clear();
     }
 
     /// Returns the number of steps and findings.
@@ -424,7 +419,7 @@ impl Screen for PlanState {
                 let text = lines.collect::<Vec<_>>().join("\n");
                 copy(model, &text, effects);
             }
-            Action::Details => return ActionOutcome::show(details(self)),
+            Action::Details => return ActionOutcome::show(details(model, self)),
             Action::Acknowledge => acknowledge(model, self),
             // What is decided here is decided for all groups on the screen.
             Action::AcceptUnverified => {
@@ -457,8 +452,8 @@ impl Screen for PlanState {
             Action::MoveUnitDown => self.move_unit(1),
             Action::MoveUnitUp => self.move_unit(-1),
             Action::ToggleFold => {
-                if !self.toggle_part(model) && !self.folded.remove(&self.at) {
-                    self.folded.insert(self.at);
+                if !self.toggle_part(model) && !self.unfolded.remove(&self.at) {
+                    self.unfolded.insert(self.at);
                 }
             }
             Action::NextTrouble | Action::PreviousTrouble => self.next_finding(action == Action::NextTrouble),
@@ -638,33 +633,30 @@ fn save(screen: &PlanState, effects: &mut Vec<Effect>) {
     effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
 }
 
-/// Builds the text with all details of the chosen step or finding.
-fn details(screen: &PlanState) -> Option<TextDialog> {
+/// Builds the text with all details of the chosen finding, or of the chosen step with the findings about it.
+fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
-    let (title, lines) = match plan.steps.get(screen.at) {
-        Some(step) => {
-            let Values { from, to } = step.values(clean);
-            let mut lines = vec![
-                format!("action   {}", plan.action_label(step)),
-                format!("from     {from}"),
-                format!("to       {to}"),
-                format!("member   {}", clean(&step.member)),
-                format!("host     {}", clean(&step.hosts)),
-            ];
-            lines.extend(step.parts().iter().map(|part| format!("part     {}: {}", clean(&part.name()), part.fate())));
-            lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
-            lines.extend(step.edits().iter().map(|edit| format!("{:<8} {}", edit.label(), clean(&edit.path))));
-            (clean(&step.name), lines)
-        }
-        None => match plan.findings.get(screen.at.saturating_sub(plan.steps.len())) {
-            Some(finding) => {
-                let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
-                (format!("{} {}", finding.severity, clean(&finding.code)), lines)
-            }
-            None => return None,
-        },
+    let Some(step) = plan.steps.get(screen.at) else {
+        let finding = plan.findings.get(screen.at - plan.steps.len())?;
+        let lines = vec![clean(&finding.subject), clean(&finding.message), clean(&finding.hint)];
+        return Some(TextDialog::new(format!("{} {}", finding.severity, clean(&finding.code)), lines));
     };
-    Some(TextDialog { title, lines, top: 0 })
+    let Values { from, to } = step.values(clean);
+    let mut lines = vec![
+        format!("action   {}", plan.action_label(step)),
+        format!("from     {from}"),
+        format!("to       {to}"),
+        format!("host     {}", clean(&step.hosts)),
+    ];
+    lines.extend(step.parts().iter().map(|part| format!("part     {}: {}", clean(&part.name()), part.fate())));
+    lines.extend(step.reasons.iter().map(|reason| format!("reason   {}", clean(reason))));
+    lines.extend(effects(step, model.now));
+    for finding in plan.findings.iter().filter(|one| one.services.is_empty() || one.services.contains(&step.name)) {
+        lines.push(clean(&format!("{:<8} {}: {}", finding.severity.to_string(), finding.code, finding.message)));
+    }
+    lines.extend(view::pin_changes(plan));
+    lines.push(format!("plan     {}", plan.id));
+    Some(TextDialog::new(clean(&step.name), lines))
 }
 
 /// Returns the question before the plan is applied: if steps are left out, or if the cluster is protected and nothing else was
@@ -683,7 +675,7 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
     } else {
         screen.shown.plan.aim()
     };
-    let title = format!("Apply {count} {}: {what}?", plural(count, "unit"));
+    let title = format!("Apply {count} {}: {what}?", plural(count, "step"));
     lines.push(String::new());
     lines.push("press enter to apply, esc to cancel".to_owned());
     Some(Confirmation { what: ActionToConfirm::Apply, title, lines })

@@ -63,9 +63,9 @@ fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     } else if plan.kind == PlanKind::Nodes {
         "the order of a plan for nodes is fixed"
     } else if action == Action::MoveUnitUp && screen.at == 0 && plan.steps.len() > 1 {
-        "it is the first unit already"
+        "it is the first step already"
     } else if action == Action::MoveUnitDown && screen.at + 1 == plan.steps.len() && screen.at > 0 {
-        "it is the last unit already"
+        "it is the last step already"
     } else if screen.at >= plan.steps.len() {
         "the cursor is on a finding, which has no place in the order"
     } else {
@@ -94,7 +94,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
     match action {
         Action::Apply => obstacle(model, screen).map_or(Ok(()), |why| Err(Unavailable::Obstacle(why))),
         Action::Acknowledge if screen.each().all(|one| is_blocked(&one.shown.plan)) => {
-            Err(Unavailable::Obstacle("errors block every unit".to_owned()))
+            Err(Unavailable::Obstacle("errors block every step".to_owned()))
         }
         Action::Acknowledge if screen.each().all(|one| one.shown.plan.warnings() == 0) => Err(Unavailable::NoWarnings),
         Action::AcceptUnverified if screen.each().all(|one| one.shown.plan.unchecked().next().is_none()) => {

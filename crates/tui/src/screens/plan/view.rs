@@ -1,15 +1,17 @@
-//! The view of a plan: its staleness, its effect on each service, and its findings.
+//! The view of a plan: the difference, then the risk, then what else is special about it. The details have the rest.
 //!
 //! ```text
-//!  plan 4f2c9a · database storefront                                                     up to date
-//!  1 service · 1 task restarts · pauses after each step
+//!  Roll back shop_web to web:1.6                                  about 16 s · up to date
+//!  2 tasks to start · 1 warning to acknowledge
 //!
-//!    1  rollback  n1 on host-2   my-custom-image → 17.9-spock5.0.6-standard-2@1f2e
-//!         restarts 1 task …
+//!    1  rollback  web  1.7@4c1d → 1.6@1f2e
 //! ```
 
 mod headline;
 
+use crate::model::changes::name_cells;
+use crate::widgets::unit_details::remark_role;
+use pinnace_core::plan::PlanKind;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -27,7 +29,6 @@ use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::model::changes::has_short_edit;
 use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
 use crate::widgets::detail_lines::DetailLines;
@@ -42,19 +43,21 @@ const INDENT: usize = 16;
 /// The width of the column with the fates of tasks, in cells.
 const FATE: usize = 17;
 
-/// The most steps of which all are unfolded.
+/// The width of the column with the roles in a database, in cells.
+const ROLE: usize = 14;
+/// The most steps of a short plan, which says why each is rolled back, and what becomes of the tasks of a node.
 const FEW: usize = 6;
 
 /// Draws a plan, or the plans of several groups below one another.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
-    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, beside: false, is_short: false };
+    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, is_short: false };
     for (row, line) in page.heading().iter().enumerate() {
         draw(frame, area, row, line);
     }
     let (list, details) = parts(area, model, screen);
-    unit_details::view(frame, details, theme, |page| add_selected(page, model, screen));
-    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, details.width > 0, (model, theme), screen);
+    unit_details::view(frame, details, model, theme, |page| add_selected(page, model, screen));
+    let PlanList { lines, items, chosen, top, page } = PlanList::new(list, (model, theme), screen);
     for (row, line) in lines.iter().skip(top).take(page).enumerate() {
         draw(frame, list, row, line);
     }
@@ -68,8 +71,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
 
 /// Returns the place of the cursor among the steps and findings of all groups, and the one at this cell.
 pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16, u16)) -> Option<(usize, usize)> {
-    let (area, details) = parts(body, model, screen);
-    let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
+    let (area, _) = parts(body, model, screen);
+    let list = PlanList::new(area, (model, &model.config.theme), screen);
     let line = list.top + usize::from(cell.1.checked_sub(area.y).filter(|row| *row < area.height)?);
     let is_beside = !(area.x..area.x + area.width).contains(&cell.0);
     let wanted = list.items.iter().rposition(|item| item.contains(&line)).filter(|_| !is_beside)?;
@@ -79,14 +82,9 @@ pub(crate) fn item_at(model: &Model, screen: &PlanState, body: Rect, cell: (u16,
 /// Returns how many warnings, from the first one on, were on the screen by now; and if not all of them, how far the next ones are
 /// from the cursor.
 pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (usize, Option<isize>) {
-    let (area, details) = parts(body, model, screen);
-    let list = PlanList::new(area, details.width > 0, (model, &model.config.theme), screen);
-    let is_warning = screen.each().flat_map(|plan| {
-        let (rows, plan) = (plan.row_of(plan.shown.plan.steps.len()), &plan.shown.plan);
-        let findings = plan.findings.iter().map(|finding| finding.severity == Severity::Warning);
-        let none = plan.steps.is_empty() && plan.findings.is_empty();
-        std::iter::repeat_n(false, rows).chain(findings).chain(none.then_some(false))
-    });
+    let (area, _) = parts(body, model, screen);
+    let list = PlanList::new(area, (model, &model.config.theme), screen);
+    let is_warning = severities(screen).map(|severity| severity == Some(Severity::Warning));
     let warnings = list.items.iter().enumerate().zip(is_warning).filter_map(|(item, is_it)| is_it.then_some(item));
     let warnings: Vec<(usize, &Range<usize>)> = warnings.collect();
     let in_view = list.top..list.top + list.page;
@@ -104,6 +102,7 @@ pub(crate) fn read_warnings(model: &Model, screen: &PlanState, body: Rect) -> (u
 }
 
 /// The steps and findings of all groups, laid out in lines.
+#[derive(Default)]
 struct PlanList {
     lines: Vec<Line<'static>>,
     /// The lines of each step, part and finding; those of a step include its parts, and a group without any has an empty place.
@@ -117,46 +116,90 @@ struct PlanList {
 }
 
 impl PlanList {
-    fn new(area: Rect, beside: bool, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
-        let units = || screen.each().flat_map(|plan| &plan.shown.plan.steps);
+    /// Lays the list out so that each warning begins in the upper part of the screen, and a short plan fits it.
+    fn new(area: Rect, (model, theme): (&Model, &Theme), screen: &PlanState) -> Self {
+        let steps = || screen.each().flat_map(|plan| &plan.shown.plan.steps);
         let room = usize::from(area.width).saturating_sub(1);
-        let names = units().map(|step| width(&step.short_name())).max().unwrap_or(0);
-        let names = names.clamp(8, if room < 100 && !units().all(has_short_edit) { 18 } else { 32 });
-        let actions = if units().any(|step| step.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
-        let page = PlanView {
-            model,
-            theme,
-            screen,
-            room,
-            names,
-            actions,
-            beside,
-            is_short: units().count() <= FEW && units().all(|step| step.role().is_none() && step.via.is_none()),
-        };
-        let (mut lines, mut items, mut chosen) = (Vec::new(), Vec::new(), 0);
-        for plan in screen.each() {
-            let page = PlanView { screen: plan, ..page };
+        let actions = if steps().any(|step| step.image().is_some_and(|image| image.undoes_rollback)) { 15 } else { 10 };
+        let roles = if steps().any(|step| step.role().is_some()) { ROLE } else { 0 };
+        let names = name_cells(steps(), room.saturating_sub(8 + actions + roles));
+        let is_short = steps().count() <= FEW;
+        let page = PlanView { model, theme, screen, room, names, actions, is_short };
+        // Ten lines of 24.
+        let fold = usize::from((model.size.height * 5 / 12).max(10).saturating_sub(area.y));
+        let rows = usize::from(area.height);
+        let mut form =
+            ListForm { order: if is_short { Order::StepsFirst } else { Order::WarningsFirst }, is_tight: false };
+        let mut list = Self::of(&page, form);
+        while list.last_warning(screen).is_some_and(|start| start >= fold) && form.order != Order::Digest {
+            form.order = if form.order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest };
+            list = Self::of(&page, form);
+        }
+        if list.lines.len() > rows && is_short && !screen.has_others() {
+            list = Self::of(&page, ListForm { is_tight: true, ..form });
+        }
+        let cursor = list.items.get(list.chosen).cloned().unwrap_or_default();
+        list.page = if list.lines.len() > rows { rows.saturating_sub(1) } else { rows };
+        // What stands above the steps must be read first, so it stays in view as long as the cursor does.
+        let is_on_step = screen.at < screen.shown.plan.steps.len();
+        let is_below_it = is_on_step && cursor.start < list.page && list.last_warning(screen).is_some();
+        list.top = if is_below_it { 0 } else { window(&cursor, list.page, list.lines.len()) };
+        list
+    }
+
+    fn of(page: &PlanView<'_>, form: ListForm) -> Self {
+        let (screen, mut list) = (page.screen, Self::default());
+        if form.order == Order::Digest {
+            list.lines.extend(screen.each().flat_map(|plan| PlanView { screen: plan, ..*page }.digest()));
+            list.lines.push(Line::default());
+        }
+        for (nth, plan) in screen.each().enumerate() {
+            let page = PlanView { screen: plan, ..*page };
             if screen.has_others() {
-                if !lines.is_empty() {
-                    lines.push(Line::default());
-                }
-                lines.push(page.group_line());
+                list.lines.extend((nth > 0).then(Line::default));
+                list.lines.push(page.group_line());
             }
             if std::ptr::eq(plan, screen) {
-                chosen = items.len() + plan.row();
+                list.chosen = list.items.len() + plan.row();
             }
-            items.extend(page.list(&mut lines));
+            list.items.extend(page.list(form, &mut list.lines));
         }
-        page.notes(&mut lines);
-        let cursor = items.get(chosen).cloned().unwrap_or_default();
-        let rows = usize::from(area.height);
-        let page = if lines.len() > rows { rows.saturating_sub(1) } else { rows };
-        // What stands above the steps must be read first, so it stays in view as long as the cursor does.
-        let plan = &screen.shown.plan;
-        let is_below_it = screen.at < plan.steps.len() && cursor.start < page && plan.findings.iter().any(is_about_all);
-        let top = if is_below_it { 0 } else { window(&cursor, page, lines.len()) };
-        Self { lines, items, chosen, top, page }
+        page.notes(&mut list.lines);
+        list
     }
+
+    /// Returns the line in which the last warning or error begins.
+    fn last_warning(&self, screen: &PlanState) -> Option<usize> {
+        let all = self.items.iter().zip(severities(screen));
+        all.filter(|(_, severity)| severity.is_some_and(|it| it != Severity::Info)).map(|(item, _)| item.start).max()
+    }
+}
+
+/// The arrangement of a plan's list.
+#[derive(Clone, Copy)]
+struct ListForm {
+    order: Order,
+    /// Set if what needs no decision gets one line each.
+    is_tight: bool,
+}
+
+/// Where the warnings and errors stand.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Order {
+    StepsFirst,
+    WarningsFirst,
+    /// Below the steps, with the beginning of each above them.
+    Digest,
+}
+
+/// Returns the severity of each item of the list; `None` for steps and their parts.
+fn severities(screen: &PlanState) -> impl Iterator<Item = Option<Severity>> {
+    screen.each().flat_map(|plan| {
+        let (rows, plan) = (plan.row_of(plan.shown.plan.steps.len()), &plan.shown.plan);
+        let findings = plan.findings.iter().map(|finding| Some(finding.severity));
+        let none = plan.steps.is_empty() && plan.findings.is_empty();
+        std::iter::repeat_n(None, rows).chain(findings).chain(none.then_some(None))
+    })
 }
 
 /// Returns the areas of the list below the heading, and of the details beside it.
@@ -176,9 +219,7 @@ pub(super) struct PlanView<'a> {
     names: usize,
     /// The width of the column of actions, in cells.
     actions: usize,
-    /// Set if the details of the selected step stand beside the list, and not in it.
-    beside: bool,
-    /// Set if so few steps are listed that all are unfolded.
+    /// Set if few steps are listed.
     is_short: bool,
 }
 
@@ -187,24 +228,66 @@ impl<'a> PlanView<'a> {
         LineBuilder::new(self.theme, self.room)
     }
 
+    /// Returns a finding without the subject that goes without saying here.
+    fn shortened(&self, finding: &Finding) -> Finding {
+        let is_implied = !self.screen.has_others() && self.screen.shown.plan.implies_subject(finding);
+        Finding { subject: if is_implied { String::new() } else { finding.subject.clone() }, ..finding.clone() }
+    }
+
+    /// Builds one line for each warning and error.
+    fn digest(&self) -> Vec<Line<'static>> {
+        let all = self.screen.shown.plan.findings.iter().filter(|finding| finding.severity != Severity::Info);
+        all.map(|one| finding::beginning(&self.shortened(one), self.theme, self.room, ascii(self.model))).collect()
+    }
+
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none.
-    fn list(&self, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
-        let plan = &self.screen.shown.plan;
-        let mut items = vec![lines.len()..lines.len(); self.screen.rows().max(1)];
-        let findings = |is_wanted: fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]| {
-            for (finding, item) in plan.findings.iter().zip(&mut items[self.screen.row_of(plan.steps.len())..]) {
-                let from = lines.len();
-                if is_wanted(finding) {
-                    lines.extend(finding::lines(finding, self.theme, self.room, ascii(self.model)));
-                    *item = from..lines.len();
+    fn list(&self, form: ListForm, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
+        let (plan, first) = (&self.screen.shown.plan, lines.len());
+        let mut items = vec![first..first; self.screen.rows().max(1)];
+        let (of_steps, of_findings) = items.split_at_mut(self.screen.row_of(plan.steps.len()));
+        let mut findings = |is_wanted: &dyn Fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>| {
+            for (finding, item) in plan.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
+                let (from, finding) = (lines.len(), self.shortened(finding));
+                if form.is_tight && finding.severity == Severity::Info {
+                    lines.push(finding::beginning(&finding, self.theme, self.room, ascii(self.model)));
+                } else {
+                    lines.extend(finding::lines(&finding, self.theme, self.room, ascii(self.model)));
                 }
+                *item = from..lines.len();
             }
         };
-        // What concerns the whole plan comes first: below a hundred steps it would be out of sight.
-        findings(is_about_all, lines, &mut items);
-        if plan.findings.iter().any(Finding::leads) && !plan.steps.is_empty() {
-            lines.push(Line::default());
+        let paragraph = |lines: &mut Vec<Line<'static>>| {
+            if lines.len() > first && lines.last().is_some_and(|line| !line.spans.is_empty()) {
+                lines.push(Line::default());
+            }
+        };
+        let leads = |finding: &Finding| match form.order {
+            Order::StepsFirst => is_about_all(finding),
+            Order::WarningsFirst => finding.severity != Severity::Info,
+            Order::Digest => false,
+        };
+        findings(&leads, lines);
+        paragraph(lines);
+        self.steps(lines, of_steps);
+        paragraph(lines);
+        findings(&|finding| finding.severity != Severity::Info && !leads(finding), lines);
+        if !form.is_tight {
+            paragraph(lines);
         }
+        for remark in plan.remarks() {
+            let pieces = wrapped(&remark.text, self.room.saturating_sub(4));
+            lines.extend(pieces.iter().map(|piece| plain_line(self.theme, self.room, 4, remark_role(&remark), piece)));
+        }
+        findings(&|finding| finding.severity == Severity::Info, lines);
+        if lines.len() > first {
+            lines.pop_if(|line| line.spans.is_empty());
+        }
+        items
+    }
+
+    /// Adds the steps, and notes the lines of each step and part.
+    fn steps(&self, lines: &mut Vec<Line<'static>>, items: &mut [Range<usize>]) {
+        let plan = &self.screen.shown.plan;
         let mut row = 0;
         for (at, step) in plan.steps.iter().enumerate() {
             for line in plan.prelude(at) {
@@ -222,11 +305,6 @@ impl<'a> PlanView<'a> {
             }
             row += parts + 1;
         }
-        if !plan.findings.is_empty() && !plan.steps.is_empty() {
-            lines.push(Line::default());
-        }
-        findings(|finding| !is_about_all(finding), lines, &mut items);
-        items
     }
 
     fn step_line(&self, at: usize, step: &Step) -> Line<'static> {
@@ -242,7 +320,7 @@ impl<'a> PlanView<'a> {
         pen.column(StyleRole::Text, &middle(&name, self.names), self.names + 2);
 
         if let Some(role) = step.role() {
-            pen.column(StyleRole::Dim, role.label(), 14);
+            pen.column(StyleRole::Dim, role.label(), ROLE);
         }
         let is_image = step.image().is_some();
         // The other parts of a rollback have rows of their own.
@@ -263,15 +341,15 @@ impl<'a> PlanView<'a> {
             pen.put(StyleRole::Text, &middle(&to, pen.room()));
         } else {
             let arrow = format!(" {} ", symbols::arrow(ascii(self.model)));
-            // The details beside the list have both in full: the new one is worth more than halves of two.
+            // The details have both in full: the new one is worth more than halves of two.
             let is_long = |from: &str, to: &str| width(from) + width(&arrow) + width(to) > pen.room();
             let without = |text: &str| text.split('@').next().unwrap_or_default().to_owned();
-            let (from, to) = if self.beside && is_long(&from, &to) && without(&from) != without(&to) {
+            let (from, to) = if is_long(&from, &to) && without(&from) != without(&to) {
                 (without(&from), without(&to))
             } else {
                 (from, to)
             };
-            if self.beside && is_long(&from, &to) {
+            if is_long(&from, &to) && width(&to) > pen.room() / 2 {
                 pen.put(StyleRole::Dim, arrow.trim_start());
                 let to = middle(&to, pen.room());
                 pen.put(added, &to);
@@ -304,42 +382,26 @@ impl<'a> PlanView<'a> {
         }
     }
 
-    /// Adds the details of a step, if they are listed below it.
+    /// Adds what stands below a step: why it goes back, what becomes of the tasks of a node, and all its notes if it is unfolded.
     fn opened(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
-        // Beside the details, only what the operator unfolded is listed twice.
-        let is_open =
-            if self.beside { self.screen.folded.contains(&at) } else { self.screen.is_open(at, self.is_short) };
-        if is_open {
-            self.unit_details(step, lines);
+        let is_unfolded = self.screen.unfolded.contains(&at);
+        if self.is_short || is_unfolded {
+            self.node_details(step, lines);
+        }
+        let goes_back = self.screen.shown.plan.kind == PlanKind::Rollback;
+        if !step.reasons.is_empty() && (is_unfolded || (self.is_short && goes_back)) {
+            self.text(StyleRole::Dim, &clean(&step.reasons.join(" · ")), lines);
+        }
+        // A blocked step has no effect.
+        if is_unfolded && step.action != StepAction::Blocked {
+            let lands = step.notable_lands().map(|lands| describe(lands, self.model.now));
+            for note in step.notes.iter().chain(&lands) {
+                self.text(StyleRole::Dim, &clean(note), lines);
+            }
         }
     }
 
-    fn unit_details(&self, step: &Step, lines: &mut Vec<Line<'static>>) {
-        if step.service().is_none() {
-            return self.node_details(step, lines);
-        }
-        let mut about = vec![format!("service {}", clean(&step.name))];
-        about.extend(step.reasons.iter().map(|reason| clean(reason)));
-        self.text(StyleRole::Dim, &about.join(" · "), lines);
-        // It has no effect.
-        if step.action == StepAction::Blocked {
-            return;
-        }
-        // The effect on the tasks comes first, in a separate paragraph; the other notes share one.
-        let (first, rest) = step.notes.split_at(step.notes.len().min(2));
-        if !first.is_empty() {
-            self.text(StyleRole::Text, &clean(&first.join(" · ")), lines);
-        }
-
-        if let Some(lands) = step.notable_lands() {
-            self.text(StyleRole::Dim, &describe(lands, self.model.now), lines);
-        }
-        if !rest.is_empty() {
-            self.text(StyleRole::Dim, &clean(&rest.join(" · ")), lines);
-        }
-    }
-
-    /// Adds what a change of a node does: what happens to each of its tasks, the worst first, then the notes.
+    /// Adds what happens to each task of a node, the worst first.
     fn node_details(&self, step: &Step, lines: &mut Vec<Line<'static>>) {
         let indent = if self.room < 100 { 6 } else { INDENT };
         for line in step.forecast_lines() {
@@ -353,9 +415,6 @@ impl<'a> PlanView<'a> {
                 pen.gap(indent).column(role, if at == 0 { line.fate } else { "" }, FATE).put(StyleRole::Text, &piece);
                 lines.push(pen.line());
             }
-        }
-        for note in &step.notes {
-            self.text(StyleRole::Dim, &clean(note), lines);
         }
     }
 
@@ -373,6 +432,10 @@ impl<'a> PlanView<'a> {
         let is_one = self.screen.clusters().len() == 1;
         let changes = self.screen.each().flat_map(|one| {
             let mut changes = pin_changes(&one.shown.plan);
+            // A pin for each step is what everybody expects.
+            if changes.len() <= one.shown.plan.active().count() + 1 && one.shown.plan.active().next().is_some() {
+                changes.clear();
+            }
             if let Some(title) = changes.first_mut().filter(|_| !is_one) {
                 *title = format!("in {}: {title}", clean(self.model.clusters[one.cluster].title()));
             }
@@ -399,7 +462,7 @@ impl<'a> PlanView<'a> {
 }
 
 /// Lists the pins that are in force once the change is done, if they differ from the present ones.
-fn pin_changes(plan: &Plan) -> Vec<String> {
+pub(super) fn pin_changes(plan: &Plan) -> Vec<String> {
     const MOST: usize = 8;
     if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
         return Vec::new();

@@ -4,6 +4,7 @@ mod placement;
 mod placement_view;
 mod view;
 
+use pinnace_core::checkup;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -101,6 +102,16 @@ impl ServiceState {
         self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service))
     }
 
+    /// Returns the task under the cursor.
+    fn chosen_task<'a>(&self, world: &'a World) -> Option<&'a Task> {
+        self.tasks(world).nth(self.scroll.at).filter(|_| self.tab == ServiceTab::Tasks)
+    }
+
+    fn shell_command(&self, model: &Model) -> Option<String> {
+        let one = &model.clusters[self.cluster];
+        crate::widgets::tasks::shell_command(one, self.chosen_task(&one.world)?)
+    }
+
     /// Returns the tasks in the order of the table.
     pub(crate) fn tasks<'a>(&self, world: &'a World) -> impl Iterator<Item = &'a Task> + use<'a> {
         let order = self.task_order(world);
@@ -193,12 +204,12 @@ impl Screen for ServiceState {
             Action::Open if is_on_other_nodes(model, self) => self.all_nodes = true,
             Action::Open | Action::Details if self.tab == ServiceTab::Placement => {
                 let (title, lines) = (format!("placement of {}", clean(&self.name)), placement::details(model, self));
-                return ActionOutcome::Then(Intent::Show(TextDialog { title, lines, top: 0 }));
+                return ActionOutcome::Then(Intent::Show(TextDialog::new(title, lines)));
             }
             Action::Open | Action::Details => return ActionOutcome::show(details(model, self)),
             Action::Copy => {
                 let image = || self.selection(model).image.map_or(self.name.clone(), |image| clean(&image.text));
-                let text = placement::command(model, self).unwrap_or_else(image);
+                let text = placement::command(model, self).or_else(|| self.shell_command(model)).unwrap_or_else(image);
                 copy(model, &text, effects);
             }
             _ => {
@@ -215,6 +226,7 @@ impl Screen for ServiceState {
 
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         match action {
+            Action::Copy if self.shell_command(model).is_some() => Some("copy shell command".to_owned()),
             Action::Copy => placement::command(model, self).map(|_| "copy the command".to_owned()),
             _ => commands::service_label(model, selection, action),
         }
@@ -259,6 +271,11 @@ impl Screen for ServiceState {
             .filter(|_| matches!(self.tab, ServiceTab::Settings | ServiceTab::Placement))
         {
             wants.extend(network_queries(model.world(), service));
+        }
+        if let Some(service) = model.world().services.get(&self.service) {
+            let chosen = self.chosen_task(model.world()).filter(|task| checkup::is_suspect(service, task));
+            let suspects = checkup::suspect(model.world(), service).into_iter().chain(chosen);
+            wants.extend(suspects.map(|task| FactQuery::Checkup(task.id.clone())));
         }
         wants
     }
@@ -325,10 +342,9 @@ fn tasks_of<'a>(model: &'a Model, screen: &ServiceState) -> Vec<&'a Task> {
 
 /// Builds the text with all details of the chosen task.
 fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
-    let world = &model.clusters[screen.cluster].world;
     let found = if screen.tab == ServiceTab::Tasks { screen.scroll.at } else { 0 };
     let task = tasks_of(model, screen).get(found).copied()?;
-    Some(task_dialog(world, task, &screen.name, model.offset))
+    Some(task_dialog(&model.clusters[screen.cluster], task, &screen.name, model.offset))
 }
 
 /// The most change records requested at once.
@@ -337,9 +353,10 @@ const RECORDS: usize = 20;
 /// The width of the label of a fact with the blanks around it, in cells.
 const LABEL: usize = 12;
 
-/// Breaks a fact into lines. Only the scheduler's reasons take several: their end says as much as their beginning.
+/// Breaks a fact into lines. Only the scheduler's reasons and a health check take several: their end says as much as their beginning.
 pub(crate) fn lines_of(fact: &SummaryLine, room: usize) -> Vec<StyledText> {
-    let cells = if fact.label == "pending" { room.saturating_sub(LABEL) } else { usize::MAX };
+    let cells =
+        if ["pending", "check", "output"].contains(&fact.label) { room.saturating_sub(LABEL) } else { usize::MAX };
     wrapped_parts(&fact.parts, cells)
 }
 
@@ -355,4 +372,4 @@ pub(crate) fn summary_rows(model: &Model, screen: &ServiceState) -> u16 {
 }
 
 /// The most rows of the summary: the lists below need the room.
-const MOST_ROWS: u16 = 10;
+const MOST_ROWS: u16 = 14;

@@ -11,6 +11,7 @@
 //!  [TASKS]  settings   changes   placement
 //! ```
 
+use crate::wrap::width;
 use pinnace_core::swarm::{Task, TaskState};
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -112,7 +113,7 @@ fn task_lines(
     theme: &Theme,
     (room, page): (usize, usize),
 ) -> (Line<'static>, TabPage) {
-    let table = tasks_table(cluster, model, room);
+    let table = tasks_table(cluster, model, (cluster.world.tasks(&screen.service), room));
     let (all, order) = (cluster.world.tasks(&screen.service), screen.task_order(&cluster.world));
     let task = |at: usize| all.get(*order.get(at)?);
     let place = |at: usize| task(at).map(|task| tasks::place(&cluster.world, task));
@@ -146,8 +147,17 @@ impl TaskRow<'_> {
     }
 }
 
-fn tasks_table<'a>(cluster: &'a ClusterState, model: &'a Model, room: usize) -> TableColumns<'a, TaskRow<'a>> {
-    let image = if room < 100 { 22 } else { 38 };
+fn tasks_table<'a>(
+    cluster: &'a ClusterState,
+    model: &'a Model,
+    (all, room): (&[Task], usize),
+) -> TableColumns<'a, TaskRow<'a>> {
+    // Errors get what the names leave, and at least a quarter.
+    let (free, some) = ((room * 3 / 4).saturating_sub(26), &all[..all.len().min(100)]);
+    let widest =
+        |text: &dyn Fn(&Task) -> String| some.iter().map(|task| width(&text(task)) + 2).max().unwrap_or(0).max(7);
+    let hosts = widest(&|task| tasks::host(&cluster.world, task)).min(free / 2).max(7);
+    let image = widest(&|task| task_image(task, room)).min(free.saturating_sub(hosts)).max(7);
     let slot = Column::right("SLOT", 4, |row: &TaskRow<'_>| {
         let slot = row.task.slot.filter(|_| row.first).map(|slot| slot.to_string());
         (StyleRole::Dim, slot.unwrap_or_default())
@@ -156,8 +166,8 @@ fn tasks_table<'a>(cluster: &'a ClusterState, model: &'a Model, room: usize) -> 
         let (sign, word, role) = symbols::task_state(&cluster.world, row.task, ascii(model));
         pen.put(role, sign).gap(1).column(role, word, 10);
     });
-    let node = Column::left("NODE", 15, |pen, row: &TaskRow<'_>, cells| {
-        pen.column(row.role(), &middle(&tasks::host(&cluster.world, row.task), 14), cells);
+    let node = Column::left("NODE", hosts, |pen, row: &TaskRow<'_>, cells| {
+        pen.column(row.role(), &middle(&tasks::host(&cluster.world, row.task), cells - 1), cells);
     });
     let image = Column::left("IMAGE", image, |pen, row: &TaskRow<'_>, cells| {
         pen.column(row.role(), &task_image(row.task, cells.saturating_sub(1)), cells);
@@ -199,7 +209,12 @@ fn change_lines(
     let span = HistoryScope::Service(screen.group.clone(), screen.name.clone());
     let entries = timeline::entries(&cluster.world, &span);
     let table = timeline_table::table(model, room, None);
-    let mut lines: Vec<_> = entries.iter().map(|entry| table.line(entry, theme)).collect();
+    let mut lines: Vec<_> = entries
+        .iter()
+        .map(|entry| {
+            table.line(&timeline_table::TimelineRow { entry: *entry, sign: "", summary: String::new() }, theme)
+        })
+        .collect();
     if lines.is_empty() {
         lines.push(nothing(timeline_table::why_empty(&cluster.world, &span).1, theme, room));
     }

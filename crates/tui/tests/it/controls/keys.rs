@@ -330,7 +330,7 @@ fn every_command_can_be_pressed_everywhere_without_harm() {
 fn a_text_of_wide_characters_can_be_read_to_its_end() {
     let mut state = night();
     let line = format!("{} the end", "日本語".repeat(114 * 20));
-    state.modal = Some(Dialog::Detail(TextDialog { title: "a text".to_owned(), lines: vec![line], top: 0 }));
+    state.modal = Some(Dialog::Detail(TextDialog::new("a text".to_owned(), vec![line])));
     press(&mut state, "end");
     let text = lines_of(&state).join("\n");
     assert!(text.contains("the end"), "{text}");

@@ -1,6 +1,7 @@
 //! The notes of a step, that is its effects besides the new image: restarts by node, downtime, the engine's
 //! reaction to a failure, credentials, update order, and what a later rollback would do.
 
+use crate::plan::Remark;
 use std::time::Duration;
 
 use super::pace::{Pace, PaceChoice, PaceMeans};
@@ -12,7 +13,7 @@ use crate::image::{ImageRef, digest_of, short};
 use crate::plan::duration::batches;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
-use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
+use crate::plan::{CredentialOrigin, PlanKind, Step, TaskImpact};
 use crate::size::size;
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
 use crate::time::{age, span};
@@ -20,38 +21,67 @@ use crate::time::{age, span};
 /// The place of the note: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
 const PLACE: usize = 2;
 
+/// The remark about a service whose tasks all stop before a new one starts.
+const DOWN: &str = "the service is down until a new task runs";
 /// What a rollback of one service does if it fails.
 const ASKS: &str = "if it fails, the change stops and asks you; nothing is rolled back automatically";
 
 impl Planner<'_> {
-    /// Returns the notes of a step that posts an update, the most important first.
-    pub(crate) fn notes(&self, service: &Service, target: &EditableFields, step: &ImageStep) -> Vec<String> {
-        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), &*self.tasks_for(service, step));
+    /// Gives a step that posts an update its notes, the most important first, and its remarks.
+    pub(crate) fn annotate(&self, step: &mut Step, service: &Service, target: &EditableFields) {
+        let Some(image) = step.image().cloned() else { return };
+        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), &*self.tasks_for(service, &image));
         let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
         let by_policy = keeps_start_first || self.switches_to_start_first(service);
-        let starts_first = step.pace.map_or(by_policy, |pace| pace.start_first);
-        let mut notes = vec![self.tasks_note(subject, target, tasks), self.away_note(service, target, starts_first)];
+        let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
+        step.notes = vec![self.tasks_note(subject, target, tasks), self.away_note(service, target, starts_first)];
         let effect = super::planning::effect(subject, target, tasks);
-        if self.options.rollback.all_at_once {
-            notes.extend(step.pace.map(|pace| self.all_at_once_note(service, pace, effect)));
-        }
-        notes.extend(step.pace.and_then(|pace| pace.note(&service.policy)));
         let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
-        notes.extend(end.or_else(|| policy_note(subject, effect.restarts)));
-        notes.extend(self.order_note(service, by_policy));
-        notes.extend(self.credentials_note(&target.image, service, step.credentials));
-        let runs_again = service.mode.is_job() || one_shot::has_finished(service, tasks);
-        let again = if runs_again && self.kind != PlanKind::Rollback { ", which runs the old job again" } else { "" };
-        notes.push(self.undo_note(service) + again);
-        let back = Pace::of(service, PaceChoice::default()).filter(|_| self.kind != PlanKind::Rollback);
-        if back.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy) {
-            notes.push(
-                "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile"
-                    .to_owned(),
-            );
+        let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1;
+        if let Some(pace) = image.pace.filter(|_| self.options.rollback.all_at_once) {
+            step.remark(Remark::fact(self.all_at_once_note(service, pace, effect)));
+        } else if stops_all && !starts_first && end.is_none() && !service.mode.is_job() && !self.runs_none(service) {
+            step.remarks.push(Remark::risk(DOWN));
         }
-        notes.retain(|note| !note.is_empty());
-        notes
+        match image.pace.and_then(|pace| Some((pace.by, pace.note(&service.policy)?))) {
+            Some((PaceMeans::TemporaryPolicy, note)) => step.remark(Remark::fact(note)),
+            other => step.notes.extend(other.map(|(_, note)| note)),
+        }
+        match end {
+            Some(end) => step.remark(Remark::fact(end)),
+            None => step.notes.extend(policy_note(subject, effect.restarts)),
+        }
+        if let Some(note) = self.order_note(service, by_policy) {
+            step.remark(Remark::fact(note));
+        }
+        match self.credentials_note(&target.image, service, image.credentials) {
+            Some(note)
+                if image.credentials != CredentialOrigin::Stored
+                    || self.options.sending == CredentialPolicy::Operator =>
+            {
+                step.remark(Remark::fact(note));
+            }
+            note => step.notes.extend(note),
+        }
+        self.note_undo(step, service, service.mode.is_job() || one_shot::has_finished(service, tasks));
+        step.notes.retain(|note| !note.is_empty());
+    }
+
+    /// Notes what happens if a step fails. `runs_again` is set for a service whose tasks run to their end.
+    fn note_undo(&self, step: &mut Step, service: &Service, runs_again: bool) {
+        if self.kind == PlanKind::Rollback {
+            return step.notes.push(ASKS.to_owned());
+        }
+        let note = self.undo_note(service) + if runs_again { ", which runs the old job again" } else { "" };
+        if runs_again || evidence(self.world, self.group, service, service.image()).has_failed() {
+            step.remark(Remark::risk(note));
+        } else {
+            step.notes.push(note);
+        }
+        if Pace::of(service, PaceChoice::default()).is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy) {
+            let note = "that rollback goes by its rollback policy, which may stand in for its update policy meanwhile";
+            step.notes.push(note.to_owned());
+        }
     }
 
     /// Says what it costs to replace all tasks at once.
@@ -188,6 +218,10 @@ impl Planner<'_> {
             self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
         let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
         for unit in self.steps.iter_mut().filter(|unit| unit.action.is_active()) {
+            if unit.role().is_some() {
+                // Its cluster goes on serving; a finding says if it cannot.
+                unit.remarks.retain(|remark| remark.text != DOWN);
+            }
             let does_jump = jumps.contains(&&unit.name);
             if let Some(image) = unit.image_mut() {
                 image.changes_data = does_jump && !image.keeps_image();
@@ -201,7 +235,7 @@ impl Planner<'_> {
         let active = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
         // The rollback of a rollback is never automatic.
         for unit in active.filter(is_kept).filter(|_| self.kind != PlanKind::Rollback) {
-            unit.notes.push("once it runs, it keeps the new image, even if a later service fails".to_owned());
+            unit.remark(Remark::risk("once it runs, it keeps the new image, even if a later service fails"));
         }
     }
 
@@ -209,9 +243,6 @@ impl Planner<'_> {
     fn undo_note(&self, service: &Service) -> String {
         let from = service.image();
         let name = digest_of(from).map_or_else(|| short(from), |digest| format!("{}@{}", short(from), digest.short()));
-        if self.kind == PlanKind::Rollback {
-            return ASKS.to_owned();
-        }
         let past = evidence(self.world, self.group, service, from);
         if past.has_failed() {
             return format!("if it fails, pinnace rolls back to {name}, which failed in {}", member_of(service));
@@ -244,6 +275,7 @@ impl Planner<'_> {
             };
             let kind = if unit.image().is_some_and(|image| image.pace.is_some()) { "rollback" } else { "update" };
             let note = format!("{kind} delay of {}{effect}", span(each));
+            unit.remarks.extend((waits > 0).then(|| Remark::fact(&note)));
             unit.notes.insert(PLACE.min(unit.notes.len()), note);
         }
     }
@@ -284,21 +316,33 @@ pub(crate) fn policy_note(service: &Service, restarts: u64) -> Option<String> {
         1 => "one at a time".to_owned(),
         some => format!("{some} at a time"),
     };
+    let late = lost_unnoticed(service, restarts)
+        .map(|lost| format!("; unless the image has a health check, {lost} of {count} may be down by then"))
+        .unwrap_or_default();
+    Some(format!("{at_once}; on failure Docker {on_failure}{own}{late}"))
+}
+
+/// Returns how many tasks a bad image without a health check can take down before the engine reacts; `None` if only the first ones.
+fn lost_unnoticed(service: &Service, restarts: u64) -> Option<u64> {
+    let policy = &service.policy;
     // The engine stops the next task as soon as the new one runs, whatever the monitor time (observed on
     // Docker Engine 20.10).
-    let late = policy.parallelism > 0
+    let is_late = policy.parallelism > 0
         && restarts > policy.parallelism
         && policy.delay.is_zero()
         && service.health_start.is_none()
         && !policy.start_first
         && matches!(policy.on_failure, FailureAction::Pause | FailureAction::Rollback);
-    let late = if late {
-        let lost = (2 * policy.parallelism).min(restarts);
-        format!("; unless the image has a health check, {lost} of {count} may be down by then")
-    } else {
-        String::new()
-    };
-    Some(format!("{at_once}; on failure Docker {on_failure}{own}{late}"))
+    is_late.then(|| (2 * policy.parallelism).min(restarts))
+}
+
+/// Returns the risk of a new image that nothing checks. `health_check` is `None` if it is not known whether the image has one.
+pub(crate) fn unchecked_risk(service: &Service, restarts: u64, health_check: Option<bool>) -> Option<Remark> {
+    let lost = lost_unnoticed(service, restarts).filter(|_| health_check != Some(true) && !service.mode.is_job())?;
+    let known = if health_check.is_none() { " known" } else { "" };
+    Some(Remark::risk(format!(
+        "no health check{known}: a bad image can stop {lost} of {restarts} tasks before Docker notices"
+    )))
 }
 
 /// The delay of a step's rollout.

@@ -182,19 +182,21 @@ impl Planner<'_> {
         } else {
             effect(subject, target, &self.tasks_for(service, &image))
         };
-        let notes = if action.is_active() { self.notes(service, target, &image) } else { Vec::new() };
         if action.is_active() && effect.stays > 0 && !self.world.knows_history(&service.id) {
             // Only with the history is it known whether the rest of the tasks' specs is that of the service.
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
-        self.steps.push(Step {
+        let mut step = Step {
             member: member_of(service),
             hosts: self.world.all_hosts(service).join(","),
             reasons,
-            notes,
             effect,
             ..Step::new(&service.name, action, StepKind::Image(image))
-        });
+        };
+        if action.is_active() {
+            self.annotate(&mut step, service, target);
+        }
+        self.steps.push(step);
     }
 
     /// Returns the tasks of a service as a step meets them. One with other ports than the step leaves is replaced whatever its

@@ -1,5 +1,6 @@
 //! Plans that change nodes: whether they take tasks, or their role.
 
+use crate::plan::Remark;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::drain_forecast::{DrainForecast, queries, tasks_on};
@@ -165,7 +166,14 @@ impl<'a> Planner<'a> {
         let effect = TaskImpact { restarts: tasks.len() as u64 - stays, stays, ..TaskImpact::default() };
         let step = NodeStep { node: node.id.clone(), edit: action.spec_edit(before), rest: node.rest.clone(), tasks };
         let member = self.node_name(node);
-        self.steps.push(Step { member, notes, effect, ..Step::new(&node.hostname, doing, StepKind::Node(step)) });
+        let remarks = notes.iter().filter(|note| *note != STOPS_FIRST).map(Remark::fact).collect();
+        self.steps.push(Step {
+            member,
+            notes,
+            remarks,
+            effect,
+            ..Step::new(&node.hostname, doing, StepKind::Node(step))
+        });
     }
 }
 
@@ -282,7 +290,7 @@ impl Planner<'_> {
                 "{most}{count} {} {verb} at once, whatever the update policies say",
                 plural(count, "task")
             ));
-            notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
+            notes.push(STOPS_FIRST.to_owned());
         }
         notes.extend(self.vote_note(node));
         notes
@@ -407,6 +415,8 @@ fn even(votes: ManagerVotes) -> Option<String> {
 // The removal of a node that is down: what the swarm forgets with it, and why it may not be removed. The engine refuses to
 // remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
 
+/// The note that holds for every drain.
+const STOPS_FIRST: &str = "each stops before its successor starts; the engine chooses the other node";
 /// The most services or labels that a note names.
 const NAMED: usize = 5;
 

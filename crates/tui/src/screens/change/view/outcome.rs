@@ -51,9 +51,7 @@ impl<'a> ChangeView<'a> {
                 ("Done", "press esc to close")
             }
             ChangeState::Done => ("Done", "press esc to close, or R to plan a rollback"),
-            ChangeState::Failed => {
-                ("Failed: no service has the new spec", "press D for the cause, or l for the logs of the unit")
-            }
+            ChangeState::Failed => ("Failed: no service has the new spec", "press D for the cause, or l for its logs"),
             ChangeState::RolledBackByUser if !self.has_rolled_back() => {
                 ("Ended: no service has the new spec", "press esc to close")
             }

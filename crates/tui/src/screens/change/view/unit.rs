@@ -14,7 +14,7 @@ use pinnace_core::time::age;
 use ratatui::text::Line;
 
 use crate::config::StyleRole;
-use crate::model::changes::{FailedTaskLog, has_short_edit};
+use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::ascii;
@@ -40,8 +40,7 @@ impl ChangeView<'_> {
         pen.gap(1).put(if does { role } else { StyleRole::Dim }, if does { sign } else { "·" });
         pen.put(StyleRole::Dim, &format!("{:>3}", at + 1)).gap(2);
         let name = planned.map_or_else(|| "service".to_owned(), Step::short_name);
-        let is_short = planned.is_some_and(has_short_edit);
-        let cells = if self.room < 100 && !is_short { 18 } else { 28 };
+        let cells = self.names;
         pen.column(if does { StyleRole::Text } else { StyleRole::Dim }, &middle(&name, cells), cells + 2);
         if !does {
             pen.put(StyleRole::Dim, "no change");

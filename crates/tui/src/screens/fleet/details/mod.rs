@@ -2,6 +2,7 @@
 
 pub(crate) mod strip;
 
+use crate::widgets::line_builder::edge;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
@@ -71,6 +72,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     if area.width <= GAP {
         return;
     }
+    edge(frame, area, theme, ascii(model));
     let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
     let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
     let rows = usize::from(inner.height);

@@ -1,5 +1,7 @@
 //! The lines above a plan, and above each group of several: effect, options and staleness.
 
+use crate::widgets::line_builder::ascii;
+use crate::widgets::symbols;
 use pinnace_core::admission::Freshness;
 use pinnace_core::finding::Guess;
 use pinnace_core::image::image_at;
@@ -124,20 +126,15 @@ impl PlanView<'_> {
         time.filter(|_| self.screen.fresh != Freshness::Incomplete).map(|time| format!(" · {time}")).unwrap_or_default()
     }
 
-    /// Builds the title line: the plan's id, its group, its time, and its staleness.
+    /// Builds the title line: what the plan does, its time, and its staleness.
     fn title(&self) -> Line<'static> {
-        let plan = &self.screen.shown.plan;
         let (text, role) = self.staleness(self.screen);
+        let time = self.duration().strip_prefix(" · ").map(|time| format!("{time} · ")).unwrap_or_default();
+        let right = width(&time) + width(&text);
+        let title = self.screen.shown.plan.title().replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
-        let id = plan.id.get(..6).unwrap_or(&plan.id);
-        pen.gap(1).put(StyleRole::Title, &format!("plan {id}"));
-        pen.put(StyleRole::Title, &format!(" · {} {}", plan.group.kind.as_str(), clean(&plan.group.name)));
-        let time = self.duration();
-        if width(&time) + 2 + width(&text) <= pen.room() {
-            pen.put(StyleRole::Text, &time);
-        }
-        pen.gap(2);
-        pen.until(self.room.saturating_sub(width(&text))).put(role, &text);
+        pen.gap(1).put(StyleRole::Title, &end(&title, self.room.saturating_sub(right + 3).max(self.room / 3))).gap(2);
+        pen.until(self.room.saturating_sub(right)).put(StyleRole::Text, &time).put(role, &text);
         pen.line()
     }
 
@@ -159,7 +156,7 @@ impl PlanView<'_> {
                 let text = format!("matched the swarm {} ago", age(self.model.now.since(heard)));
                 (text, StyleRole::Waiting)
             }
-            None => ("plan is up to date".to_owned(), StyleRole::Dim),
+            None => ("up to date".to_owned(), StyleRole::Dim),
         }
     }
 
@@ -190,16 +187,15 @@ impl PlanView<'_> {
         pen.put(StyleRole::Text, &plan.headline());
         if plan.active().next().is_some() {
             let step = match self.screen.stepping {
-                PauseMode::On => Some("pauses after each unit"),
+                PauseMode::On => Some("pauses after each step"),
                 PauseMode::Off if plan.active().all(|(_, step)| step.goes_together()) => Some("watched together"),
-                PauseMode::Off if plan.active().count() > 1 => Some("no pauses between units"),
                 PauseMode::Off => None,
             };
             if let Some(step) = step {
-                pen.put(StyleRole::Dim, " · ").put(StyleRole::Text, step);
+                pen.separate().put(StyleRole::Text, step);
             }
             for choice in choices(self.screen) {
-                pen.put(StyleRole::Dim, " · ").put(StyleRole::Accent, choice);
+                pen.separate().put(StyleRole::Accent, choice);
             }
         }
         self.unchecked(plan, pen);
@@ -212,11 +208,11 @@ impl PlanView<'_> {
             _ if warnings == 0 => {}
             AcknowledgementState::Missing => {
                 let noun = plural(warnings, "warning");
-                pen.put(StyleRole::Dim, " · ").put(StyleRole::Warning, &format!("{warnings} {noun} to acknowledge"));
+                pen.separate().put(StyleRole::Warning, &format!("{warnings} {noun} to acknowledge"));
             }
             AcknowledgementState::Given => {
                 let noun = plural(warnings, "warning");
-                pen.put(StyleRole::Dim, " · ").put(StyleRole::Text, &format!("{warnings} {noun} acknowledged"));
+                pen.separate().put(StyleRole::Text, &format!("{warnings} {noun} acknowledged"));
             }
         }
     }
@@ -234,7 +230,7 @@ impl PlanView<'_> {
             }
             AcknowledgementState::Given => (StyleRole::Text, "accepted without the registry".to_owned()),
         };
-        pen.put(StyleRole::Dim, " · ").put(role, &text);
+        pen.separate().put(role, &text);
     }
 }
 

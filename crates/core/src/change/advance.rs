@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{Progress, StepPhase, StepProgress};
-use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{Plan, Step, StepAction};
-use pinnace_core::time::Time;
+use crate::change::{Progress, StepPhase, StepProgress};
+use crate::journal::{Direction, StepState};
+use crate::plan::{Plan, Step, StepAction};
+use crate::time::Time;
 
 /// The share of a change that is complete, in thousandths.
-pub(crate) const WHOLE: u64 = 1000;
+pub const WHOLE: u64 = 1000;
 
 /// The work of a change that is done, in several measures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ChangeAdvance {
+pub struct ChangeAdvance {
     /// The share of the work that is done, in thousandths; each step counts the same.
     pub share: u64,
     /// The number of replaced tasks that run.
@@ -25,7 +25,7 @@ pub(crate) struct ChangeAdvance {
 
 impl ChangeAdvance {
     /// Works out the advance from what was observed last. The new tasks of a step have to stay up for `settle`.
-    pub(crate) fn of(plan: &Plan, progress: &Progress, (now, settle): (Time, Duration)) -> Self {
+    pub fn of(plan: &Plan, progress: &Progress, (now, settle): (Time, Duration)) -> Self {
         let steps = plan.steps.iter().zip(&progress.steps);
         let active = steps.filter(|(step, _)| matches!(step.action, StepAction::Rollback | StepAction::Update));
         let (mut all, mut count, mut newest) = (Self::default(), 0, None);

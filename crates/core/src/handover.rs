@@ -1,0 +1,266 @@
+//! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::export;
+use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned};
+use crate::journal::{ChangeState, ExternalEventKind, GroupHistory, StepState, operator_name};
+use crate::plan::Scope;
+use crate::sanitize::{clean, cut};
+use crate::swarm::{GroupKey, Node, NodeState, Service};
+use crate::time::{Time, age};
+use crate::world::{ConnectionState, World};
+
+/// The time that a handover covers unless told otherwise: a shift.
+const SHIFT: Duration = Duration::from_secs(12 * 3600);
+/// The most items of a section in Markdown, and the most characters of one.
+const ITEMS: usize = 20;
+const LENGTH: usize = 400;
+
+/// The time that a handover covers.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    since: Time,
+    now: Time,
+    /// The offset of the clock, in seconds east of UTC.
+    offset: i32,
+}
+
+impl Period {
+    pub fn until(now: Time, since: Option<Time>, offset: i32) -> Self {
+        let shift = i64::try_from(SHIFT.as_millis()).unwrap_or(0);
+        Self { since: since.unwrap_or(Time(now.0.saturating_sub(shift))), now, offset }
+    }
+
+    /// Formats a time, with its date unless that is today's.
+    fn clock(self, at: Time) -> String {
+        let (date, clock) = (at.date(self.offset), at.clock(self.offset));
+        if date == self.now.date(self.offset) { clock[..5].to_owned() } else { format!("{date} {}", &clock[..5]) }
+    }
+}
+
+/// A handover. Each item is a sentence of plain text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Handover {
+    pub cluster: String,
+    pub since: Time,
+    pub until: Time,
+    pub wrong: Vec<String>,
+    /// What changed or happened, the oldest first.
+    pub changed: Vec<String>,
+    pub rolled_back: Vec<String>,
+    /// What is held, drained or not yet permanent.
+    pub open: Vec<String>,
+    pub unwatched: Vec<String>,
+    /// The last lines of services by name, if they were asked for.
+    pub logs: BTreeMap<String, Vec<String>>,
+}
+
+/// A group, or a part of it; `None` for the whole cluster.
+type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
+
+fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
+    let is_meant = move |service: &&Service| {
+        only.is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
+    };
+    world.services.values().filter(is_meant)
+}
+
+/// Lists the services that need attention, the worst first.
+pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+    let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
+    all.sort_by_key(|service| (world.state(&service.id), &service.name));
+    all
+}
+
+impl Handover {
+    pub fn new(cluster: &str, world: &World, only: Only<'_>, period: Period) -> Self {
+        let mut all = Self {
+            cluster: clean(
+                &only.map_or_else(|| cluster.to_owned(), |(group, _)| format!("{} in {cluster}", group.name)),
+            ),
+            since: period.since,
+            until: period.now,
+            wrong: wrong(world, only, period),
+            changed: Vec::new(),
+            rolled_back: Vec::new(),
+            open: open(world, only, period),
+            unwatched: Vec::new(),
+            logs: BTreeMap::new(),
+        };
+        let mut entries = incident_timeline(world, only);
+        entries.retain(|entry| entry.until() >= Some(period.since));
+        for episode in episodes(&entries).iter().rev() {
+            match episode.entry {
+                TimelineEntry::Gap(gap) => {
+                    let from = gap.from.unwrap_or(period.since).max(period.since);
+                    all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
+                }
+                entry if went_back(&entry) => all.rolled_back.push(happened(episode, period)),
+                _ => all.changed.push(happened(episode, period)),
+            }
+        }
+        all
+    }
+
+    /// Writes it as Markdown; `offset` is that of the clock.
+    pub fn markdown(&self, offset: i32) -> String {
+        let time = |at: Time| format!("{} {}", at.date(offset), &at.clock(offset)[..5]);
+        let zone = match offset / 60 {
+            0 => String::new(),
+            minutes => {
+                format!("{}{:02}:{:02}", if minutes < 0 { '-' } else { '+' }, minutes.abs() / 60, minutes.abs() % 60)
+            }
+        };
+        let mut text =
+            format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+        let sections = [
+            ("Wrong now", &self.wrong, "Nothing.", false),
+            ("What happened", &self.changed, "Nothing that is known.", true),
+            ("Rolled back", &self.rolled_back, "", true),
+            ("Still open", &self.open, "", false),
+            ("Not watched from this machine", &self.unwatched, "", true),
+        ];
+        for (title, items, none, is_by_time) in sections {
+            if items.is_empty() && none.is_empty() {
+                continue;
+            }
+            let _ = writeln!(text, "\n## {title}\n");
+            let more = items.len().saturating_sub(ITEMS);
+            let shown = if is_by_time { &items[more..] } else { &items[..items.len() - more] };
+            for item in shown {
+                let _ = writeln!(text, "- {}", plain(&cut(item.clone(), LENGTH)));
+            }
+            let _ = match more {
+                _ if items.is_empty() => writeln!(text, "{none}"),
+                0 => Ok(()),
+                _ => writeln!(
+                    text,
+                    "- and {more} {}; `pinnace report --json` has all",
+                    if is_by_time { "earlier" } else { "more" }
+                ),
+            };
+        }
+        for (service, lines) in &self.logs {
+            let _ = writeln!(text, "\n## Log of {}\n", plain(service));
+            text.extend(lines.iter().map(|line| format!("    {}\n", cut(line.clone(), LENGTH))));
+        }
+        text
+    }
+}
+
+/// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
+fn plain(text: &str) -> String {
+    let word = |word: &str| {
+        let has_markup =
+            word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']) || word.contains("://");
+        let is_edge = |at: usize| !word[..at].ends_with(char::is_alphanumeric);
+        let has_sign = word.match_indices(['_', '@', '#']).any(|(at, _)| is_edge(at));
+        if has_markup || has_sign { format!("`{}`", word.replace('`', "'")) } else { word.to_owned() }
+    };
+    clean(text).split(' ').map(word).collect::<Vec<_>>().join(" ")
+}
+
+fn nodes(world: &World) -> Vec<&Node> {
+    let mut nodes: Vec<&Node> = world.nodes.values().filter(|node| !node.takes_tasks()).collect();
+    nodes.sort_by_key(|node| &node.hostname);
+    nodes
+}
+
+fn conditions(world: &World, node: &Node, now: Time) -> String {
+    let all: Vec<String> = node_conditions(world, node).iter().map(|condition| condition.describe(now)).collect();
+    format!("node {}: {}", node.hostname, all.join("; "))
+}
+
+fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    if let ConnectionState::Lost { why, .. } = &world.link {
+        all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
+    }
+    if !world.knows_journal() {
+        all.push("the journal is not read: the changes of pinnace are missing here".to_owned());
+    }
+    all.extend(world.degradation().map(|limit| limit.describe(period.offset)));
+    let lost = nodes(world).into_iter().filter(|node| node.state != NodeState::Ready);
+    all.extend(lost.map(|node| conditions(world, node, period.now)));
+    for service in troubled(world, only) {
+        let Some(health) = world.health(&service.id) else { continue };
+        let since = health.since.map(|at| format!(" for {}", age(period.now.since(at)))).unwrap_or_default();
+        let why = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
+        let why = why.or_else(|| world.membership(service)?.trouble).map(|why| format!(": {why}")).unwrap_or_default();
+        let (state, running, desired) = (health.state.label(), health.running, health.desired);
+        all.push(format!("{} is {state}{since}, {running}/{desired} tasks run{why}", service.name));
+    }
+    for service in services(world, only) {
+        let back = returned::of(world, &GroupKey::of(service), service);
+        all.extend(
+            back.map(|back| format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at))))),
+        );
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    for entry in world.histories().filter_map(GroupHistory::unfinished) {
+        let (labels, id) = (&entry.slot.labels, &entry.slot.change);
+        if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
+            let (state, by) = (entry.outcome(), operator_name(&labels.by));
+            all.push(format!("a change of {} by {by} is {state}: {} (pinnace resume {id})", labels.group, labels.sum));
+        }
+    }
+    let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
+    all.extend(idle.map(|node| conditions(world, node, period.now)));
+    for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|(only, _)| only == *group)) {
+        let temporary = export::temporary(group, world).into_iter();
+        let meant = temporary.filter(|(service, _)| only.is_none_or(|(_, scope)| scope.holds(service)));
+        all.extend(meant.map(|(service, what)| format!("{}: {what}", service.name)));
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+/// Returns whether an entry is a rollback, or a change of which something was rolled back.
+fn went_back(entry: &TimelineEntry<'_>) -> bool {
+    match entry {
+        TimelineEntry::Change(change) => {
+            let labels = &change.slot.labels;
+            let is_rollback =
+                change.record.as_ref().map_or(labels.sum.starts_with("rollback"), |it| it.plan.is_rollback());
+            is_rollback
+                || labels.state == ChangeState::RolledBackByUser
+                || labels.units.contains(&StepState::RolledBack)
+        }
+        TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
+        TimelineEntry::Gap(_) => false,
+    }
+}
+
+fn happened(episode: &Episode<'_>, period: Period) -> String {
+    let entry = &episode.entry;
+    let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
+    let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
+    let by = if by.is_empty() { by } else { format!(", by {by}") };
+    let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
+    let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
+    let what = entry.describe_beside_group(period.offset) + &episode.summary();
+    clean(&format!("{when}{} ({}) {what}{by}{why}", entry.group_name(), entry.outcome()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_from_outside_is_no_markup() {
+        assert_eq!(plain("shop_web 1.2@ab12 is pending"), "shop_web 1.2@ab12 is pending");
+        let hostile = "@all [x](http://y) <img> _a_ ``` “#1” a\nb";
+        assert!(
+            plain(hostile).starts_with("`@all` `[x](http://y)` `<img>` `_a_` `'''` `“#1”` a")
+                && !plain(hostile).contains('\n')
+        );
+    }
+}

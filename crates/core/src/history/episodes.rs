@@ -1,0 +1,138 @@
+//! The timeline with one entry for each cause: a node's failure with the trouble that followed it, or one deploy of a stack.
+//!
+//! The engine names no causes. What belongs together is told by kind and time, so an episode says "then", and not "because".
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::TimelineEntry;
+use crate::id::ServiceId;
+use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
+use crate::name_list::plural;
+use crate::swarm::{GroupKey, GroupKind, HealthState};
+use crate::time::Time;
+
+/// How long before a node was found down its tasks may have been missed, and how long one deploy of a stack takes at most.
+const MOMENT: Duration = Duration::from_secs(60);
+/// How long after the loss of a node a lack of tasks counts as its effect.
+const AFTERMATH: Duration = Duration::from_secs(180);
+
+/// An entry of the timeline with those that belong to it, newest first.
+#[derive(Clone, Debug)]
+pub struct Episode<'a> {
+    pub entry: TimelineEntry<'a>,
+    pub parts: Vec<TimelineEntry<'a>>,
+}
+
+impl Episode<'_> {
+    /// Sums up its parts, to follow the description of its entry; empty if it has none.
+    pub fn summary(&self) -> String {
+        let (mut is_well_now, mut deployed, mut is_back) = (BTreeMap::new(), BTreeSet::new(), false);
+        for part in self.parts.iter().rev() {
+            let TimelineEntry::Event(event) = part else { continue };
+            match &event.what {
+                ExternalEventKind::Health { service_id, state, .. } => {
+                    is_well_now.extend([(service_id, is_well(state))])
+                }
+                ExternalEventKind::Node { .. } => is_back = true,
+                _ => deployed.extend(event.service().map(|service| service.id)),
+            }
+        }
+        let services = |count: usize| format!("{count} {}", plural(count, "service"));
+        let trouble = match is_well_now.values().filter(|is_well| **is_well).count() {
+            _ if is_well_now.is_empty() => String::new(),
+            well if well == is_well_now.len() => format!("; then {} lacked tasks, and recovered", services(well)),
+            well => format!("; then {} lacked tasks, {well} recovered", services(is_well_now.len())),
+        };
+        let more = if deployed.is_empty() { String::new() } else { format!("; and {} more", deployed.len()) };
+        format!("{}{trouble}{more}", if is_back { ", active again since" } else { "" })
+    }
+}
+
+/// Gathers entries, newest first, into episodes. Each stands at the place of its cause.
+pub fn episodes<'a>(entries: &[TimelineEntry<'a>]) -> Vec<Episode<'a>> {
+    let losses = entries.iter().enumerate().filter(|(_, entry)| takes_a_node(entry));
+    let mut causes =
+        Causes { losses: losses.filter_map(|(at, entry)| Some((entry.at()?, at))).collect(), ..Causes::default() };
+    let mut all: Vec<Option<Episode<'a>>> =
+        entries.iter().map(|entry| Some(Episode { entry: *entry, parts: Vec::new() })).collect();
+    for (at, entry) in entries.iter().enumerate().rev() {
+        let TimelineEntry::Event(event) = entry else { continue };
+        if let Some(cause) = causes.of(at, event).and_then(|cause| all[cause].as_mut()) {
+            cause.parts.insert(0, *entry);
+            all[at] = None;
+        }
+    }
+    all.into_iter().flatten().collect()
+}
+
+fn takes_a_node(entry: &TimelineEntry<'_>) -> bool {
+    match entry {
+        TimelineEntry::Change(change) => {
+            change.slot.group().is_some_and(|group| group.kind == GroupKind::Nodes)
+                && entry.describe().contains("drain")
+        }
+        TimelineEntry::Event(event) => {
+            matches!(&event.what, ExternalEventKind::Node { condition, .. } if condition == "down" || condition == "drained")
+        }
+        TimelineEntry::Gap(_) => false,
+    }
+}
+
+/// The causes that later events may belong to, each by its place among the entries.
+#[derive(Default)]
+struct Causes<'a> {
+    /// The losses of nodes, by time.
+    losses: BTreeMap<Time, usize>,
+    /// The nodes that are down, by id.
+    down: BTreeMap<&'a str, usize>,
+    /// The services whose trouble followed a loss.
+    troubled: BTreeMap<&'a ServiceId, usize>,
+    /// The newest deploy of each stack, with its services.
+    deploys: BTreeMap<&'a GroupKey, (usize, Time, BTreeSet<&'a ServiceId>)>,
+}
+
+impl<'a> Causes<'a> {
+    /// Returns the cause of the next event in time; `at` is its own place.
+    fn of(&mut self, at: usize, event: &'a ExternalEvent) -> Option<usize> {
+        match &event.what {
+            ExternalEventKind::Node { id, condition, .. } if condition == "down" => {
+                self.down.insert(id, at);
+                None
+            }
+            ExternalEventKind::Node { id, condition, .. } => {
+                self.down.remove(id.as_str()).filter(|_| condition == "active")
+            }
+            ExternalEventKind::Health { service_id, state, .. } => {
+                let known = self.troubled.remove(service_id);
+                if is_well(state) {
+                    return known;
+                }
+                let cause = self.loss_near(event.at, state)?;
+                self.troubled.insert(service_id, cause);
+                Some(cause)
+            }
+            // What was only found at the same time may have happened at any.
+            ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } if !event.is_seen_time => {
+                let service = event.service().filter(|service| service.group.kind == GroupKind::Stack)?;
+                if let Some((cause, began, services)) = self.deploys.get_mut(service.group)
+                    && event.at.since(*began) <= MOMENT
+                    && services.insert(service.id)
+                {
+                    return Some(*cause);
+                }
+                self.deploys.insert(service.group, (at, event.at, [service.id].into()));
+                None
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the loss of a node that explains this state at this time. A service that crashes has a cause of its own.
+    fn loss_near(&self, at: Time, state: &str) -> Option<usize> {
+        let lacks = [HealthState::NodeDown, HealthState::Degraded, HealthState::Pending];
+        let before = self.losses.range(..=at).next_back().filter(|(lost, _)| at.since(**lost) <= AFTERMATH);
+        let after = || self.losses.range(at..).next().filter(|(lost, _)| lost.since(at) <= MOMENT);
+        before.or_else(after).map(|(_, cause)| *cause).filter(|_| lacks.iter().any(|lack| lack.label() == state))
+    }
+}

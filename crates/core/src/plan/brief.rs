@@ -1,0 +1,120 @@
+//! A plan as it is read first: a title with the difference, and what holds for this plan and not for every other.
+
+use super::{Plan, PlanKind, Step, StepAction, Values};
+use crate::finding::Finding;
+use crate::image::ImageRef;
+use crate::name_list::{join_names, plural};
+use crate::sanitize::clean;
+use crate::swarm::GroupKind;
+
+/// The most remarks that are shown; the details have all notes.
+const REMARKS: usize = 6;
+
+/// An effect of a step that most steps do not have.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Remark {
+    pub text: String,
+    /// Set if it can cost availability, or the way back.
+    pub is_risk: bool,
+}
+
+impl Remark {
+    pub(super) fn fact(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_risk: false }
+    }
+
+    pub(super) fn risk(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_risk: true }
+    }
+}
+
+impl Step {
+    /// Adds a remark, also to the notes.
+    pub(super) fn remark(&mut self, remark: Remark) {
+        self.notes.push(remark.text.clone());
+        self.remarks.push(remark);
+    }
+}
+
+impl Plan {
+    /// Says what the plan does: `Roll back shop_web to web:1.6`.
+    pub fn title(&self) -> String {
+        let group = clean(&self.group.name);
+        let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
+        if steps.is_empty() {
+            steps.extend(self.steps.iter().filter(|step| step.action == StepAction::Blocked));
+        }
+        let subject = match steps.as_slice() {
+            _ if self.kind == PlanKind::Nodes && self.active().next().is_some() => {
+                return capitalised(&clean(&self.describe_nodes()));
+            }
+            _ if self.kind == PlanKind::Nodes => return "Nothing to change on the nodes".to_owned(),
+            [] if self.ends_hold.is_some() || !self.accepts.is_empty() => {
+                return capitalised(&self.describe_without_steps());
+            }
+            [] if self.changes_pins() => return format!("Change the pins of {group}"),
+            [] => return format!("Nothing to change in {group}"),
+            [step] if self.group.kind == GroupKind::Database => format!("{group} {}", clean(&step.member)),
+            [step] => clean(&step.name),
+            many => format!("{} {} of {group}", many.len(), plural(many.len(), "service")),
+        };
+        let to = shared_target(&steps).map(|target| format!(" to {target}")).unwrap_or_default();
+        match self.kind {
+            PlanKind::Redeploy => format!("Redeploy {subject}"),
+            PlanKind::Scale => format!("Scale {subject}{to}"),
+            PlanKind::Rollback if steps.iter().any(|step| step.undoes_rollback()) => {
+                format!("Undo the rollback of {subject}{}{to}", if to.is_empty() { "" } else { "," })
+            }
+            PlanKind::Rollback if steps.iter().all(|step| step.action != StepAction::Update) => {
+                format!("Roll back {subject}{to}")
+            }
+            _ => format!("Update {subject}{to}"),
+        }
+    }
+
+    /// Returns the remarks of all steps, each once, the risks first. They name their services if the plan has several.
+    pub fn remarks(&self) -> Vec<Remark> {
+        let mut all: Vec<(&Remark, Vec<&str>)> = Vec::new();
+        for (step, remark) in self.active().flat_map(|(_, step)| step.remarks.iter().map(move |one| (step, one))) {
+            match all.iter_mut().find(|(known, _)| *known == remark) {
+                Some((_, names)) => names.push(&step.member),
+                None => all.push((remark, vec![&step.member])),
+            }
+        }
+        all.sort_by_key(|(remark, _)| !remark.is_risk);
+        let (has_several, more) = (self.active().nth(1).is_some(), all.len().saturating_sub(REMARKS));
+        let named = |(remark, names): (&Remark, Vec<&str>)| {
+            let text =
+                if has_several { format!("{}: {}", join_names(&names, 3), remark.text) } else { remark.text.clone() };
+            Remark { text: clean(&text), is_risk: remark.is_risk }
+        };
+        let more =
+            (more > 0).then(|| Remark::fact(format!("{more} more such {} in the details", plural(more, "note"))));
+        all.into_iter().take(REMARKS).map(named).chain(more).collect()
+    }
+
+    /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.
+    pub fn implies_subject(&self, finding: &Finding) -> bool {
+        let is_only_step = matches!(&self.steps[..], [step] if finding.services == std::slice::from_ref(&step.name));
+        is_only_step || finding.subject == self.group.to_string()
+    }
+}
+
+/// Returns what all of these steps lead to, if it is the same.
+fn shared_target(steps: &[&Step]) -> Option<String> {
+    let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), |image| image.short(true));
+    let target = |step: &&Step| match (step.parts_alone(), step.values(name)) {
+        (Some(parts), _) => format!("the earlier {parts}"),
+        (None, Values { from, to }) if from == to && step.image().is_some_and(|image| !image.keeps_image()) => {
+            format!("another build of {to}")
+        }
+        (None, Values { to, .. }) => to,
+    };
+    let first = target(steps.first()?);
+    steps.iter().all(|step| target(step) == first).then(|| clean(&first))
+}
+
+fn capitalised(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}

@@ -1,0 +1,47 @@
+//! The health check of a task, from its spec and from its container.
+
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::client::{Docker, encoded};
+
+/// What the engine says about the health check of a task. It has the values of variables, so it is neither logged nor kept.
+pub(crate) struct TaskHealth {
+    pub image: String,
+    /// The kind of the check and its words; empty if none is known.
+    pub test: Vec<String>,
+    /// The exit code and the output of its last run, or why they are not known.
+    pub last: Result<(i64, String), String>,
+    pub variables: Vec<String>,
+}
+
+fn words(list: &Value) -> Vec<String> {
+    Vec::deserialize(list).unwrap_or_default()
+}
+
+impl Docker {
+    pub(crate) async fn health_of(&self, task: &str) -> TaskHealth {
+        let task = self.get::<Value>("reading a task", &format!("/tasks/{}", encoded(task))).await;
+        let (fault, task) = (task.as_ref().err().map(ToString::to_string), task.unwrap_or_default());
+        let spec = &task["Spec"]["ContainerSpec"];
+        let container = match task["Status"]["ContainerStatus"]["ContainerID"].as_str() {
+            Some(id) => self.container(id).await,
+            None => Err(fault.unwrap_or_else(|| "it has no container".to_owned())),
+        };
+        let test = container.as_ref().map_or(spec, |container| &container["Config"]);
+        let test = words(&test["Healthcheck"]["Test"]);
+        let last = container.and_then(|container| {
+            let run = container["State"]["Health"]["Log"].as_array().and_then(|runs| runs.last());
+            let run = run.ok_or_else(|| "it has not run yet".to_owned())?;
+            Ok((run["ExitCode"].as_i64().unwrap_or(-1), run["Output"].as_str().unwrap_or_default().to_owned()))
+        });
+        let image = spec["Image"].as_str().unwrap_or_default().to_owned();
+        TaskHealth { image, test, last, variables: words(&spec["Env"]) }
+    }
+
+    async fn container(&self, id: &str) -> Result<Value, String> {
+        self.get("reading a container", &format!("/containers/{}/json", encoded(id))).await.map_err(|fault| {
+            if fault.is_not_found() { "the engine does not have its container".to_owned() } else { fault.to_string() }
+        })
+    }
+}

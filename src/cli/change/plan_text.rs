@@ -1,0 +1,95 @@
+//! A plan for people: the difference, then the risk, then what else is special about it. `--verbose` adds the rest.
+
+use std::time::Duration;
+
+use pinnace_core::finding::{Finding, Severity};
+use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::plan::{ForecastLine, Plan, PlanKind, PlannedPart, Step, StepAction, Values};
+use pinnace_core::sanitize::{clean, quoted};
+
+use crate::cli::out::{self, Out, aligned};
+
+/// The indentation of what stands below a step.
+const BELOW: usize = 5;
+
+/// Prints a plan. Its time counts `settle` for each step whose tasks have to stay up.
+pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
+    let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
+    out.paragraph(2, &format!("{}{time}", plan.title()));
+    if is_verbose {
+        out.line(&clean(&format!("plan {} · {}", plan.id, plan.group)));
+    }
+    let findings = |is_wanted: fn(&Finding) -> bool| {
+        out.findings(&plan.findings.iter().filter(|finding| is_wanted(finding)).cloned().collect::<Vec<_>>());
+    };
+    findings(Finding::leads);
+    let rows: Vec<_> = plan.steps.iter().enumerate().map(|(at, step)| row(plan, at, step, is_verbose)).collect();
+    for (at, (line, step)) in aligned(&rows).iter().zip(&plan.steps).enumerate() {
+        let below = |text: &str| out.paragraph(BELOW + 2, &format!("{:BELOW$}{}", "", clean(text)));
+        plan.prelude(at).iter().for_each(|line| below(line));
+        out.paragraph(BELOW, line);
+        let rows = step.parts().iter().map(part).chain(step.forecast_lines().into_iter().map(forecast));
+        aligned(&rows.collect::<Vec<_>>()).iter().for_each(|line| out.paragraph(BELOW + 2, line));
+        let explains = is_verbose || plan.kind == PlanKind::Rollback || step.action == StepAction::None;
+        if explains && !step.reasons.is_empty() {
+            below(&step.reasons.join("; "));
+        }
+        if is_verbose {
+            step.notes.iter().for_each(|note| below(note));
+            step.edits().iter().for_each(|edit| below(&format!("edits {}", edit.path)));
+        }
+    }
+    let effect = plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty());
+    let remarks = plan.remarks().into_iter().map(|remark| remark.text).filter(|_| !is_verbose);
+    findings(|finding| finding.severity != Severity::Info && !finding.leads());
+    for text in effect.into_iter().chain(remarks) {
+        out.paragraph(2, &text);
+    }
+    findings(|finding| finding.severity == Severity::Info);
+}
+
+fn row(plan: &Plan, at: usize, step: &Step, is_verbose: bool) -> Vec<String> {
+    let edit = match step.action {
+        StepAction::None => step.values(if is_verbose { out::short } else { tag }).from,
+        _ if is_verbose => out::edit(step),
+        _ => difference(step),
+    };
+    let mut row = vec![format!("{:>3}", at + 1), plan.action_label(step).to_owned(), step.title().to_owned()];
+    row.extend(step.role().map(|role| role.label().to_owned()));
+    if is_verbose {
+        row.extend([step.hosts.clone(), step.describe_effect()]);
+    }
+    row.push(edit);
+    row
+}
+
+/// Returns what a step changes, without a repository that stays the same.
+fn difference(step: &Step) -> String {
+    let parsed = |text: &str| ImageRef::parse(text).ok();
+    let images = step.image().and_then(|image| parsed(&image.from.image).zip(parsed(&image.to.image)));
+    if step.parts_alone().is_some() || !images.is_some_and(|(from, to)| from.same_repository(&to)) {
+        return out::edit(step);
+    }
+    let Values { from, to } = step.values(tag);
+    if from == to { to } else { format!("{from} → {to}") }
+}
+
+/// Returns an image's tag with the beginning of its digest.
+fn tag(text: &str) -> String {
+    let digest = digest_of(text).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
+    ImageRef::parse(text).ok().and_then(|image| image.tag).map_or_else(|| out::short(text), |tag| tag + &digest)
+}
+
+/// Returns a row for the tasks with the same fate, below their node.
+fn forecast(line: ForecastLine) -> Vec<String> {
+    let ForecastLine { fate, tasks, why, .. } = line;
+    let text = if why.is_empty() { tasks } else { format!("{tasks}: {why}") };
+    vec![format!("     {fate}"), text]
+}
+
+/// Returns a row for a part of a rollback, below its step, with the option that decides otherwise.
+fn part(part: &PlannedPart) -> Vec<String> {
+    let flag = if part.is_taken { "--without" } else { "--with" };
+    let option = if part.obstacle.is_some() { String::new() } else { format!(" ({flag} {})", quoted(&part.name())) };
+    vec![format!("     {}", part.word), part.detail.clone(), format!("{}{option}", part.fate())]
+}

@@ -1,0 +1,187 @@
+//! The progress of a change for people: one line for each thing that happened, and a bar on a terminal.
+
+use std::time::Duration;
+
+use pinnace_core::change::{
+    ChangeAdvance, ChangeEvent, ChangeEventKind, Comparison, OperatorCommand, Progress, Question, StepPhase,
+    StepProgress, WHOLE,
+};
+use pinnace_core::journal::StepState;
+use pinnace_core::plan::Plan;
+use pinnace_core::sanitize::clean;
+use pinnace_core::time::Time;
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use crate::cli::connect::session::Session;
+use crate::cli::out::{Out, standard_output};
+
+/// The time after which the reason for a wait is worth a line.
+const LONG_WAIT: Duration = Duration::from_secs(10);
+/// The width of the bar.
+const BAR: u64 = 20;
+/// The width of the time before each line.
+const CLOCK: usize = 10;
+
+/// Prints the events of a change until there are no more, and applies them to its progress.
+pub async fn print(
+    session: &Session,
+    plan: &Plan,
+    settle: Duration,
+    events: &mut UnboundedReceiver<ChangeEvent>,
+    progress: &mut Progress,
+) {
+    let mut printer = Printer { out: &session.out, plan, is_verbose: session.is_verbose, wait: None, has_bar: false };
+    let mut ticks = tokio::time::interval(Duration::from_secs(1));
+    loop {
+        tokio::select! {
+            biased;
+            event = events.recv() => {
+                let Some(event) = event else { return printer.clear_bar() };
+                progress.apply(&event);
+                printer.event(&event, progress);
+            }
+            _ = ticks.tick() => {}
+        }
+        let now = session.cluster.docker.clock().now();
+        printer.tell_wait(now);
+        printer.draw_bar(progress, (now, settle));
+    }
+}
+
+struct Printer<'a> {
+    out: &'a Out,
+    plan: &'a Plan,
+    is_verbose: bool,
+    wait: Option<Wait>,
+    has_bar: bool,
+}
+
+/// What a step waits for.
+struct Wait {
+    text: String,
+    since: Time,
+    is_told: bool,
+}
+
+impl Printer<'_> {
+    fn name(&self, step: usize) -> &str {
+        self.plan.steps.get(step).map_or("", |step| step.name.as_str())
+    }
+
+    fn line(&mut self, at: Time, text: &str) {
+        self.clear_bar();
+        self.out.paragraph(CLOCK, &format!("{}  {text}", at.clock(0)));
+    }
+
+    fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
+        match &event.kind {
+            ChangeEventKind::Tasks { unit, waits, .. } => {
+                let text = format!("{}: waiting: {waits}", self.name(*unit));
+                let known = self.wait.take().filter(|wait| wait.text == text);
+                self.wait = known.or((!waits.is_empty()).then_some(Wait { text, since: event.at, is_told: false }));
+            }
+            ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => self.wait = None,
+            _ => {}
+        }
+        if let Some(text) = self.describe(&event.kind, progress) {
+            self.line(event.at, &text);
+        }
+        match &event.kind {
+            ChangeEventKind::Failed { hint, .. } => self.out.paragraph(CLOCK, &format!("{:CLOCK$}hint: {hint}", "")),
+            ChangeEventKind::Asked { question: Question::Held { unit } } => {
+                progress.steps[*unit].comparison.iter().for_each(|comparison| compare(self.out, comparison));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the line for an event; `None` if it is not worth one.
+    fn describe(&self, event: &ChangeEventKind, progress: &Progress) -> Option<String> {
+        let (plan, about) = (self.plan, |step: &usize, text: &str| format!("{}: {text}", self.name(*step)));
+        Some(match event {
+            ChangeEventKind::Begun { seq, by, .. } => format!("change {seq} of {}, by {by}", plan.group),
+            ChangeEventKind::Unit { unit, state } => {
+                let step = progress.steps.get(*unit)?;
+                if *state == StepState::Failed && step.failure.is_some() && !self.is_verbose {
+                    return None;
+                }
+                let took = if self.is_verbose { took(step) } else { String::new() };
+                let checked = step.checked.as_ref().filter(|_| *state == StepState::Done);
+                let checked = checked.map(|text| format!(": {text}")).unwrap_or_default();
+                about(unit, &format!("{}{took}{checked}", state.label()))
+            }
+            ChangeEventKind::Phase { unit, phase, .. } if self.is_verbose => {
+                about(unit, &format!("{} …", phase.label()))
+            }
+            ChangeEventKind::Failed { unit, why, .. } => about(unit, &format!("failed: {why}")),
+            ChangeEventKind::Trouble { text } if text.is_empty() => return None,
+            ChangeEventKind::Trouble { text }
+                if plan.ends_hold.as_ref().is_some_and(|hold| text.contains(&hold.describe())) =>
+            {
+                format!("{text} …")
+            }
+            ChangeEventKind::Trouble { text } => format!("problem: {text}"),
+            ChangeEventKind::Noted { unit, text } => about(unit, &format!("note: {text}")),
+            ChangeEventKind::Logged { unit, text } => about(unit, &format!("control plane: {text}")),
+            ChangeEventKind::Hold { unit, state } if state.is_released() => about(unit, "released"),
+            ChangeEventKind::Asked { question: Question::Held { unit } } => about(unit, "held"),
+            ChangeEventKind::Ordered { order: OperatorCommand::Detach } if progress.held().is_some() => return None,
+            ChangeEventKind::Ordered { order } => format!("order: {}", order.label()),
+            ChangeEventKind::Lost { why } => format!("lost the claim: {why}"),
+            ChangeEventKind::Ended { text, .. } => text.clone(),
+            ChangeEventKind::Phase { .. }
+            | ChangeEventKind::Tasks { .. }
+            | ChangeEventKind::Checked { .. }
+            | ChangeEventKind::Asked { .. }
+            | ChangeEventKind::Withdrawn
+            | ChangeEventKind::Hold { .. }
+            | ChangeEventKind::Compared { .. } => return None,
+        })
+    }
+
+    /// Prints the reason for a wait once it has lasted.
+    fn tell_wait(&mut self, now: Time) {
+        let is_due = |wait: &&mut Wait| !wait.is_told && (self.is_verbose || now.since(wait.since) >= LONG_WAIT);
+        if let Some(wait) = self.wait.as_mut().filter(is_due) {
+            wait.is_told = true;
+            let text = wait.text.clone();
+            self.line(now, &text);
+        }
+    }
+
+    /// Draws the bar in the terminal's last line, with the cursor at its beginning.
+    fn draw_bar(&mut self, progress: &Progress, times: (Time, Duration)) {
+        let is_capable = std::env::var_os("TERM").is_none_or(|name| name != "dumb");
+        let Some(columns) = self.out.columns().filter(|_| is_capable && progress.ended.is_none()) else { return };
+        let share = ChangeAdvance::of(self.plan, progress, times).share;
+        let bar: String = (0..BAR).map(|cell| if cell < share * BAR / WHOLE { '━' } else { '─' }).collect();
+        let mut steps = progress.steps.iter().enumerate().filter(|(_, step)| step.ended.is_none());
+        let phase = steps.find_map(|(at, step)| Some(format!("{}: {}", self.name(at), step.phases.last()?.0.label())));
+        let doing = self.wait.as_ref().map(|wait| wait.text.clone()).or(phase).unwrap_or_default();
+        let line = format!("{bar} {:>3} %  {}", share * 100 / WHOLE, clean(&doing));
+        standard_output::write(&format!("\x1b[K{}\r", pinnace_tui::wrap::end(&line, columns - 1)));
+        self.has_bar = true;
+    }
+
+    fn clear_bar(&mut self) {
+        if std::mem::take(&mut self.has_bar) {
+            standard_output::write("\x1b[K");
+        }
+    }
+}
+
+/// Prints the new tasks of a hold beside the old ones.
+pub fn compare(out: &Out, comparison: &Comparison) {
+    comparison.lines().for_each(|line| out.line(&format!("    {line}")));
+    comparison.last_lines.iter().for_each(|line| out.line(&format!("    new task: {line}")));
+}
+
+/// Formats the phases of a step: ` (update 0.1 s, starting 6.2 s)`; empty while one is running.
+fn took(step: &StepProgress) -> String {
+    let steps: Vec<_> = step.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
+    let text = |(phase, took): &(StepPhase, Duration)| format!("{} {:.1} s", phase.label(), took.as_secs_f64());
+    match steps.into_iter().collect::<Option<Vec<_>>>() {
+        Some(steps) if !steps.is_empty() => format!(" ({})", steps.iter().map(text).collect::<Vec<_>>().join(", ")),
+        _ => String::new(),
+    }
+}

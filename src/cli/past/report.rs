@@ -1,0 +1,61 @@
+//! `pinnace report`: a handover in Markdown.
+
+use pinnace_core::handover::{Handover, Period, troubled};
+use pinnace_core::logs::parse_since;
+use pinnace_core::selector;
+use pinnace_core::swarm::{Service, TaskState};
+use pinnace_core::world::World;
+use pinnace_engine::logs::last_lines;
+
+use super::history::read_timeline;
+use crate::cli::args::ReportArgs;
+use crate::cli::connect::session::{CliContext, Session, offset};
+use crate::cli::live::{databases, node_conditions, returned};
+use crate::cli::{Exit, Failure, usage};
+
+/// The most services whose logs are read, and the lines of each.
+const SERVICES: usize = 10;
+const LINES: u32 = 10;
+
+/// Prints the handover; the exit code is 0 whatever it says.
+pub async fn run(stage: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
+    let session = Session::open(stage)?;
+    let clock = session.cluster.docker.clock();
+    let since = args.since.as_deref().map(|text| parse_since(text, clock.now(), offset())).transpose();
+    let since = since.map_err(|message| usage(message, "`--since 2h` covers the last two hours"))?;
+    let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
+    session.need_journal(&mut world).await?;
+    let only = args.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
+    let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
+    let is_meant = |other: &_| group.is_none_or(|group| group == other);
+    databases::read(&session, &mut world, is_meant, pinnace_core::databases::Effort::Watch).await?;
+    read_timeline(&session, &mut world, only).await?;
+    returned::read(&session, &mut world, group).await?;
+    node_conditions::read(&session, &mut world).await;
+    let mut report = Handover::new(&session.name, &world, only, Period::until(clock.now(), since, offset()));
+    if args.logs {
+        let read = async |service: &Service| (service.name.clone(), last_of(&session, &world, service).await);
+        report
+            .logs
+            .extend(futures_util::future::join_all(troubled(&world, only).into_iter().take(SERVICES).map(read)).await);
+    }
+    if args.json {
+        session.out.json(&report);
+    } else {
+        session.out.line(report.markdown(offset()).trim_end());
+    }
+    Ok(Exit::Done)
+}
+
+/// Reads the last lines of the task that failed last, else of the newest one that started.
+async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<String> {
+    let started = world.tasks(&service.id).iter().filter(|task| task.container.is_some());
+    let Some(task) = started.max_by_key(|task| (task.state == TaskState::Failed, task.created)) else {
+        return vec!["(no task has started)".to_owned()];
+    };
+    match last_lines(&session.cluster.docker, &task.id, LINES).await {
+        Ok(lines) if lines.is_empty() => vec!["(it wrote no log)".to_owned()],
+        Ok(lines) => lines.iter().map(|line| line.text.as_str().to_owned()).collect(),
+        Err(fault) => vec![pinnace_core::sanitize::clean(&format!("(its log cannot be read: {fault})"))],
+    }
+}

@@ -1,0 +1,105 @@
+//! What a shift leaves behind: the report, a node's failure as one entry, and tasks that are unevenly spread after it.
+
+use std::fmt::Write as _;
+
+use swarm_sim::{Fault, PlannedFault, plan_fault};
+
+use crate::scripts::databases::{nodes_and_registry, says};
+use crate::scripts::keys::Desk;
+use crate::scripts::{HUB, Swarm};
+
+/// Returns a stack whose services have one task on each of four nodes. Those of `one` to `three` cannot share a node.
+fn shop() -> Swarm {
+    let mut text = nodes_and_registry(4);
+    for (tag, behaviour) in [("1", "run"), ("2", "run"), ("crashes", "exit:1")] {
+        let _ = writeln!(text, "[[image]]\nref = '{HUB}/app:{tag}'\nbehaviour = '{behaviour}'");
+    }
+    let alone = "spec.TaskTemplate.Placement.MaxReplicas = 1";
+    let mounts = "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'volume', Source = 'data', Target = '/data' }]";
+    for (name, more) in [("one", alone), ("two", alone), ("three", alone), ("web", ""), ("files", mounts)] {
+        let service =
+            format!("name = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/app:1'\npinned = true\nreplicas = 4");
+        let _ = writeln!(text, "[[service]]\n{service}\n{more}");
+    }
+    Swarm::of(&text)
+}
+
+async fn node_goes(swarm: &Swarm, desk: &mut Desk, to: &str) {
+    let planned = PlannedFault { after: 0.0, fault: Fault::Node { name: "node-4".into(), to: to.into() } };
+    swarm.sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
+    desk.pass(90_000, |_| ()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
+    let swarm = shop();
+    let mut desk = Desk::open(&swarm.at("node-1"), (100, 24));
+    desk.wait("the fleet", 10, |text| text.contains("shop")).await;
+    desk.press("tab");
+    desk.pass(3000, |_| ()).await;
+    assert!(!desk.text().contains("uneven"), "{}", desk.text());
+    node_goes(&swarm, &mut desk, "down").await;
+    node_goes(&swarm, &mut desk, "up").await;
+
+    desk.press("v /");
+    desk.type_in("node-4");
+    desk.press("enter");
+    assert!(desk.text().contains("found active again"), "a filter hides nothing: {}", desk.text());
+    desk.press("esc g g");
+    let folded = desk.text();
+    assert!(
+        folded.contains("found down, active again since; then 3 services lacked") && !folded.contains("healthy"),
+        "{folded}"
+    );
+    desk.press("enter");
+    assert_eq!(desk.text().matches("needs no attention any more").count(), 3, "{}", desk.text());
+    desk.press("h");
+    assert!(desk.text().contains("[changes]"), "{}", desk.text());
+
+    desk.press("esc");
+    desk.wait("the offer", 10, |text| text.contains("too few on node-4") || text.contains("unevenly")).await;
+    assert!(desk.text().contains("d spread 1 service"), "{}", desk.text());
+    desk.press("d");
+    desk.wait("the plan", 30, |text| text.contains("Redeploy shop_web") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the end", 200, |text| text.contains("Done")).await;
+    desk.press("esc");
+    desk.wait("the even spread", 10, |text| text.contains("NODES") && !text.contains("uneven")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_report_has_what_the_next_one_must_know() {
+    let swarm = shop();
+    let operator = swarm.at("node-1");
+    let run = async |line: &str, code: i32| operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(code);
+    run(&format!("apply shop --pin=files={HUB}/app:2 --ack --reason=@all"), 0).await;
+    run(&format!("apply shop --pin=one={HUB}/app:crashes --ack"), 1).await;
+    run("node drain node-4 --ack --reason=disk", 0).await;
+    run(&format!("apply shop --pin=web={HUB}/app:2 --ack --canary=1"), 5).await;
+
+    let report = run("report --since 2h --json", 0).await.json();
+    for (section, texts) in [
+        ("wrong", &["shop_two is", "3/4 tasks run"][..]),
+        ("changed", &["files: 2, by ", "“@all”", "drain node-4"]),
+        ("rolled_back", &["one: crashes"]),
+        ("open", &["shop_web is held", "node node-4: drained", "disk", "shop_files: 2 lasts only if the stack file"]),
+        ("unwatched", &[" to "]),
+    ] {
+        assert!(texts.iter().all(|text| report[section].to_string().contains(text)), "{section}: {report:#}");
+    }
+    let text = run("report", 0).await.out;
+    assert!(text.contains("## Rolled back") && text.contains("`“@all”`") && !text.contains("## Log"), "{text}");
+    says(&run("report shop_two --logs", 0).await, "## Log of shop_two");
+    assert!(!run("report shop_two", 0).await.out.contains("files"));
+    tokio::time::sleep(std::time::Duration::from_secs(600)).await;
+    assert!(!run("report --since 1m", 0).await.out.contains("crashes"));
+
+    let mut desk = Desk::open(&operator, (120, 60));
+    desk.wait("the journal", 30, |text| text.contains("held")).await;
+    desk.press("H");
+    let shown = desk.text();
+    assert!(
+        ["## Still open", "clipboard: the report", "y copy the report"].iter().all(|text| shown.contains(text)),
+        "{shown}"
+    );
+}
