@@ -4,7 +4,6 @@ pub(super) mod standard_output;
 
 use std::io::{IsTerminal as _, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 use serde::Serialize;
 use tokio::sync::mpsc::UnboundedSender;
@@ -13,8 +12,8 @@ use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::digest_of;
 use pinnace_core::inspect::{LabelledLine, LineTone, Section};
 use pinnace_core::name_list::plural;
-use pinnace_core::plan::{ForecastLine, Plan, PlannedPart, Step, StepAction, Values};
-use pinnace_core::sanitize::{self, clean, quoted};
+use pinnace_core::plan::{Step, Values};
+use pinnace_core::sanitize::{self, clean};
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 

@@ -243,7 +243,11 @@ fn happened(episode: &Episode<'_>, period: Period) -> String {
     let entry = &episode.entry;
     let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
     let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
-    let by = if by.is_empty() { by } else { format!(", by {by}") };
+    let by = match by.strip_prefix("maybe ") {
+        _ if by.is_empty() => String::new(),
+        Some(guess) => format!(", maybe by {guess}"),
+        None => format!(", by {by}"),
+    };
     let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
     let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
     let what = entry.describe_beside_group(period.offset) + &episode.summary();

@@ -22,7 +22,7 @@ pub struct TextDialog {
 }
 
 impl TextDialog {
-    pub(crate) fn new(title: String, lines: Vec<String>) -> Self {
+    pub fn new(title: String, lines: Vec<String>) -> Self {
         Self { title, lines, top: 0, copy: None }
     }
 }

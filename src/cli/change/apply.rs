@@ -13,10 +13,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Admitted, Need};
-use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, OnFailure, OperatorCommand, Progress, SentCommand, StepPhase, StepProgress,
-};
-use pinnace_core::change::{Comparison, Question};
+use pinnace_core::change::{OnFailure, OperatorCommand, Progress, SentCommand, StepPhase};
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{

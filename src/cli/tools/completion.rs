@@ -253,8 +253,8 @@ mod tests {
         };
         let verbs: Vec<&str> = command.get_subcommands().filter(|sub| completes(sub)).map(Command::get_name).collect();
         let named = [
-            "status", "why", "logs", "pins", "check", "plan", "apply", "rollback", "redeploy", "node", "scale",
-            "record", "events", "history",
+            "status", "why", "outdated", "keep", "logs", "pins", "check", "plan", "apply", "rollback", "redeploy",
+            "node", "scale", "record", "events", "report", "history",
         ];
         assert_eq!(verbs, named);
     }

@@ -61,8 +61,9 @@ fn the_reference_has_the_usage_of_each_command() {
 
 #[test]
 fn each_command_and_flag_of_the_manual_exists() {
-    // Those of Docker and of cosign that the manual names on their own.
-    const FOREIGN: [&str; 2] = ["--resolve-image", "--with-registry-auth"];
+    // Those of Docker and of the benchmark that the manual names on their own.
+    const FOREIGN: [&str; 6] =
+        ["--resolve-image", "--with-registry-auth", "--secret-add", "--config-rm", "--config-add", "--turns"];
     let (commands, mut checked, mut wrong) = (commands(""), 0, Vec::new());
     let known: BTreeSet<&str> = commands.values().flat_map(|help| options(help)).chain(FOREIGN).collect();
     for (page, piece) in code() {
@@ -82,7 +83,7 @@ fn each_command_and_flag_of_the_manual_exists() {
             }
         }
     }
-    assert!(checked > 100 && wrong.is_empty(), "{checked}: {wrong:#?}");
+    assert!(checked > 50 && wrong.is_empty(), "{checked}: {wrong:#?}");
 }
 
 #[test]

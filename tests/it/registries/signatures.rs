@@ -110,13 +110,15 @@ impl Signing {
         let [old, new, unsigned] = ["1", "2", "3"].map(|tag| self.image(tag, &[]));
         self.cosign("sign", "ours", &new.digest, true);
         let group = Group::stack(&self.lab, &[("api", &old.pinned())]);
+        // It runs too briefly to count as an image that worked.
+        group.record(&self.lab);
         let run = |verb, more: &[&str]| {
             self.program.run(&[&[verb, group.services[0].as_str(), "--settle", "0", "--ack"], more].concat())
         };
         assert!(run("apply", &["--pin", &unsigned.text]).exit(1).out.contains("error not-signed"));
         run("apply", &["--pin", &new.text]).exit(0);
-        run("rollback", &[]).exit(0);
-        assert_eq!(self.lab.engine(1).image(&group.services[0]), old.pinned());
+        let said = run("rollback", &[]).exit(0);
+        assert_eq!(self.lab.engine(1).image(&group.services[0]), old.pinned(), "{said:#?}");
     }
 }
 

@@ -178,11 +178,9 @@ fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWithou
             "continues",
             "wait for it to end, or go on: the engine then replaces every task that differs from this plan",
         ),
-        UpdateState::Paused | UpdateState::RollbackPaused => (
-            "is paused",
-            "resumes",
-            "this is the way out of a paused rollout: the engine replaces every task that differs from this plan",
-        ),
+        UpdateState::Paused | UpdateState::RollbackPaused => {
+            ("is paused", "resumes", "go on: this is the way out of a paused rollout")
+        }
         _ => return None,
     };
     let message = format!("its rollout {what}; applying this plan {then} it with the new image");

@@ -1,6 +1,6 @@
 //! The timeline with one entry for each cause: a node's failure with the trouble that followed it, or one deploy of a stack.
 //!
-//! The engine names no causes. What belongs together is told by kind and time, so an episode says "then", and not "because".
+//! The engine names no causes. What belongs together is told by kind and time, so an episode says what followed, and not why.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -41,11 +41,11 @@ impl Episode<'_> {
         let services = |count: usize| format!("{count} {}", plural(count, "service"));
         let trouble = match is_well_now.values().filter(|is_well| **is_well).count() {
             _ if is_well_now.is_empty() => String::new(),
-            well if well == is_well_now.len() => format!("; then {} lacked tasks, and recovered", services(well)),
-            well => format!("; then {} lacked tasks, {well} recovered", services(is_well_now.len())),
+            well if well == is_well_now.len() => format!("; {} lacked tasks, all recovered", services(well)),
+            well => format!("; {} lacked tasks, {well} recovered", services(is_well_now.len())),
         };
         let more = if deployed.is_empty() { String::new() } else { format!("; and {} more", deployed.len()) };
-        format!("{}{trouble}{more}", if is_back { ", active again since" } else { "" })
+        format!("{trouble}{more}{}", if is_back { "; active again" } else { "" })
     }
 }
 

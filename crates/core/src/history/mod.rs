@@ -53,4 +53,4 @@ pub(crate) use service_steps::redone;
 pub use service_steps::{CandidateSource, ServiceChangeEntry, steps};
 pub use target::{TargetSearch, undoes_rollback, way_back};
 pub(crate) use target::{image_way_back, journal_way, was_rolled_back};
-pub use timeline::{ANOTHER_CLIENT, TimelineEntry, incident_timeline, since, timeline};
+pub use timeline::{TimelineEntry, incident_timeline, since, timeline};

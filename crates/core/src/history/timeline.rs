@@ -30,7 +30,7 @@ pub enum TimelineEntry<'a> {
 }
 
 /// Who made a deploy from outside, if nothing points to a certain client.
-pub const ANOTHER_CLIENT: &str = "another client";
+const ANOTHER_CLIENT: &str = "another client";
 
 /// Returns the changes and what others changed, newest first: of a group, or a part of it, or else of the whole cluster.
 pub fn timeline<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<TimelineEntry<'a>> {

@@ -9,6 +9,8 @@ use crate::swarm::GroupKind;
 
 /// The most remarks that are shown; the details have all notes.
 const REMARKS: usize = 6;
+/// The longest image in a title that keeps its name in front of its tag.
+const NAMED_IMAGE: usize = 24;
 
 /// An effect of a step that most steps do not have.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,9 @@ impl Plan {
     /// Says what the plan does: `Roll back shop_web to web:1.6`.
     pub fn title(&self) -> String {
         let group = clean(&self.group.name);
+        if self.has_unknown_step() {
+            return format!("A change of {group}, made by a newer pinnace");
+        }
         let mut steps: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         if steps.is_empty() {
             steps.extend(self.steps.iter().filter(|step| step.action == StepAction::Blocked));
@@ -95,14 +100,15 @@ impl Plan {
 
     /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.
     pub fn implies_subject(&self, finding: &Finding) -> bool {
-        let is_only_step = matches!(&self.steps[..], [step] if finding.services == std::slice::from_ref(&step.name));
+        let is_only_step = matches!(&self.steps[..], [step] if step.node().is_none() && finding.services == std::slice::from_ref(&step.name));
         is_only_step || finding.subject == self.group.to_string()
     }
 }
 
 /// Returns what all of these steps lead to, if it is the same.
 fn shared_target(steps: &[&Step]) -> Option<String> {
-    let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), |image| image.short(true));
+    let short = |image: ImageRef| image.short(image.short(true).len() <= NAMED_IMAGE);
+    let name = |text: &str| ImageRef::parse(text).map_or_else(|_| text.to_owned(), short);
     let target = |step: &&Step| match (step.parts_alone(), step.values(name)) {
         (Some(parts), _) => format!("the earlier {parts}"),
         (None, Values { from, to }) if from == to && step.image().is_some_and(|image| !image.keeps_image()) => {

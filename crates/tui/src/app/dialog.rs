@@ -322,6 +322,9 @@ fn help(state: &State) -> Help {
         resolve_on_screen(state, &selection, action).ok()?;
         Some(match action {
             Action::Palette => "all other commands".to_owned(),
+            Action::Back if state.screens.is_empty() => return None,
+            // Arrows need no help, unless they do more than to move.
+            Action::Left | Action::Right => state.top().label(&state.model, &selection, action)?,
             // The footer's label reads on from that of the key before it.
             Action::Candidates => action.label().to_owned(),
             _ => state.top().label(&state.model, &selection, action).unwrap_or_else(|| action.label().to_owned()),

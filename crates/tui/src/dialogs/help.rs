@@ -35,7 +35,7 @@ const PURPOSES: [(&str, &[Action]); 8] = {
             A::AllClusters, A::FlatList, A::ToggleFold,
         ]),
         ("SHARE", &[A::Report, A::Copy, A::CopyFix, A::SavePlan, A::SaveLog]),
-        ("MOVE", &[A::Down, A::Up, A::Left, A::Right, A::PageDown, A::PageUp, A::NextPane, A::Back]),
+        ("MOVE", &[A::NextPane, A::Left, A::Right, A::Top, A::Bottom, A::Back]),
         ("CONSOLE", &[A::Palette, A::Login, A::ThemePicker, A::Quit]),
     ]
 };

@@ -12,7 +12,7 @@ use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
 use pinnace_core::logs::LogEntry;
 use pinnace_core::name_list::plural;
-use pinnace_core::plan::{ImageStep, Plan, Step};
+use pinnace_core::plan::{Plan, Step};
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 

@@ -136,7 +136,10 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, rows: usize, theme:
     let role = if active { StyleRole::Selection } else { StyleRole::SelectionInactive };
     let Ok(row) = u16::try_from(row) else { return };
     let height = u16::try_from(rows).unwrap_or(1).min(area.height.saturating_sub(row));
-    frame.buffer_mut().set_style(Rect { y: area.y.saturating_add(row), height, ..area }, theme.style(role));
+    // Dim text is hard to read on a selection.
+    let style = theme.style(role);
+    let style = if active { Style::new().remove_modifier(Modifier::DIM).patch(style) } else { style };
+    frame.buffer_mut().set_style(Rect { y: area.y.saturating_add(row), height, ..area }, style);
 }
 
 /// Returns whether symbols are drawn in ASCII.

@@ -1,6 +1,7 @@
 //! The table of changes and events.
 
-use pinnace_core::history::{ANOTHER_CLIENT, TimelineEntry};
+use crate::widgets::detail_lines::DetailLines;
+use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::operator_name;
 use pinnace_core::sanitize::clean;
 use pinnace_core::world::World;
@@ -57,8 +58,8 @@ pub(crate) fn table(model: &Model, room: usize, longest_group: Option<usize>) ->
             pen.put(StyleRole::Accent, sign).gap(1);
         }
         let text = (text + summary).replace('→', symbols::arrow(ascii(model)));
-        // What happened is worth more than a client without a name.
-        let is_named = who != ANOTHER_CLIENT || width(&text) + width(&who) + 2 <= pen.room();
+        // What happened is worth more than a guess at the client.
+        let is_named = entry.change().is_some() || width(&text) + width(&who) + 2 <= pen.room();
         let who = if is_named { who } else { String::new() };
         let most = pen.room().saturating_sub(width(&who) + 2);
         pen.put(StyleRole::Text, &end(&text, most)).gap(2).put(StyleRole::Dim, &who);
@@ -83,5 +84,24 @@ pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'sta
         (false, _) => (StyleRole::Dim, "reading the journal …"),
         (true, HistoryScope::Everything) => (StyleRole::Dim, "nothing was recorded yet"),
         (true, _) => (StyleRole::Dim, "no changes yet"),
+    }
+}
+
+/// Adds entries to a pane of details.
+pub(crate) fn add_entries(page: &mut DetailLines<'_>, model: &Model, entries: &[TimelineEntry<'_>]) {
+    for entry in entries {
+        let (sign, role) = symbols::timeline(entry, ascii(model));
+        let age = entry.at().map(|at| ago(model, at)).unwrap_or_default();
+        let mut pen = page.pen();
+        pen.put(role, sign).gap(1).put(role, &end(entry.outcome(), page.room.saturating_sub(width(&age) + 4)));
+        let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
+        if !by.is_empty() {
+            let by = end(&format!(" · {by}"), pen.room().saturating_sub(width(&age) + 1));
+            pen.put(StyleRole::Dim, &by);
+        }
+        pen.until(page.room.saturating_sub(width(&age))).put(StyleRole::Dim, &age);
+        page.push(pen);
+        let text = entry.describe().replace('→', symbols::arrow(ascii(model)));
+        page.text(2, &[(StyleRole::Text, text)], 2);
     }
 }

@@ -1,10 +1,13 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
 use crate::widgets::line_builder::edge;
+use crate::widgets::timeline_table::add_entries;
 use pinnace_core::finding::Finding;
 use pinnace_core::history::describe;
+use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of};
 use pinnace_core::plan::Remark;
+use pinnace_core::plan::Scope;
 use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, StepAction, Values};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
@@ -116,6 +119,16 @@ pub(crate) fn add_present_tasks(page: &mut DetailLines<'_>, model: &Model, clust
     let world = &model.clusters[cluster].world;
     if let Some(service) = step.service().and_then(|service| world.services.get(service.id)) {
         add_tasks(page, model, (world, service), 12);
+    }
+}
+
+/// Adds the last changes of a step's service.
+pub(crate) fn add_past(page: &mut DetailLines<'_>, model: &Model, (cluster, plan): (ClusterId, &Plan), step: &Step) {
+    const MOST: usize = 5;
+    let entries = timeline(&model.clusters[cluster].world, Some((&plan.group, &Scope::Service(step.name.clone()))));
+    if !entries.is_empty() {
+        page.section("LAST CHANGES", "");
+        add_entries(page, model, &entries[..MOST.min(entries.len())]);
     }
 }
 

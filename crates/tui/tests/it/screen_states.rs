@@ -265,6 +265,7 @@ fn query_answer(condition: Condition, cluster: ClusterId, want: FactQuery) -> Op
         | FactQuery::Digest(_)
         | FactQuery::Signature(_)
         | FactQuery::Comparison(_)
+        | FactQuery::Checkup(_)
         | FactQuery::Public(_)
         | FactQuery::Tasks(_)
         | FactQuery::Record(_)

@@ -48,7 +48,7 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
     desk.press("esc g g");
     let folded = desk.text();
     assert!(
-        folded.contains("found down, active again since; then 3 services lacked") && !folded.contains("healthy"),
+        folded.contains("found down; 3 services lacked tasks, all recovered") && !folded.contains("healthy"),
         "{folded}"
     );
     desk.press("enter");

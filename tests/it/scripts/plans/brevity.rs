@@ -62,14 +62,14 @@ async fn each_warning_of_a_drain_begins_in_the_first_ten_lines() {
 #[tokio::test(start_paused = true)]
 async fn the_help_is_one_screen() {
     let swarm = swarm("");
-    for keys in ["", "enter", "tab", "l", "h", "u", "B", "d", "p esc", "tab enter"] {
+    for keys in ["", "enter", "tab", "l", "h", "u", "B", "d", "p", "tab enter"] {
         let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
         desk.wait("the fleet", 10, |text| text.contains("web")).await;
         desk.pass(2000, |_| ()).await;
         desk.press(keys);
         desk.pass(2000, |_| ()).await;
-        desk.press("?");
-        assert!(desk.text().contains("all other commands") && !desk.text().contains("more line"), "{}", desk.text());
+        desk.press("f1");
+        assert!(desk.text().contains("┌ keys") && !desk.text().contains("more line"), "{}", desk.text());
     }
 }
 

@@ -19,7 +19,7 @@ fn shop() -> Swarm {
         let _ = writeln!(text, "[[image]]\nref = '{HUB}/{image}'\ncreated = '20d ago'");
     }
     let _ = writeln!(text, "[[image]]\nref = '{HUB}/api:1.99.0'\ncreated = '900d ago'");
-    let _ = writeln!(text, "[[image]]\nref = '{HUB}/web:stable'\nsalt = 'new'\nlater = true");
+    let _ = writeln!(text, "[[image]]\nref = '{HUB}/web:stable'\nsalt = 'new'\nlater = true\ncreated = '1d ago'");
     for (name, image) in [("api", "api:1.6.0"), ("jobs", "api:1.6.0"), ("web", "web:stable"), ("db", "mysql:8.0.40")] {
         let _ =
             writeln!(text, "[[service]]\nname = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/{image}'\npinned = true");

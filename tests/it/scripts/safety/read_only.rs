@@ -44,6 +44,9 @@ const VERBS: &[&[&str]] = &[
     &["journal", "check"],
     &["events"],
     &["history"],
+    &["report", "--logs"],
+    &["outdated"],
+    &["keep"],
     &["where", "r.example:5000/app:1"],
 ];
 

@@ -345,7 +345,7 @@ fn major(tag: &str) -> Option<u64> {
 enum TagRank<'a> {
     /// A proposal of the version manifest, by its position there.
     Proposed(usize),
-    /// A tag of the variant and precision that runs, newest first; a release candidate is older than its release.
+    /// A tag of the major, variant and precision that runs, newest first; a release candidate is older than its release.
     Alike(Reverse<Place>, Reverse<NaturalOrder<'a>>),
     /// A tag of the family that runs, newest first.
     Related(Reverse<NaturalOrder<'a>>),
@@ -365,7 +365,10 @@ impl<'a> TagRank<'a> {
     /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
     pub fn of(tag: &'a str, running: Option<&RunningTagFamily>, has_dates: bool) -> Self {
         let (family, natural) = (family(tag), Reverse(NaturalOrder(tag)));
-        if let Some((release, shape)) = running.and_then(|running| running.release.as_ref())
+        // Another major is a larger step than any other build, and a repository may have left its dates for versions.
+        let is_of_line =
+            |running: &&RunningTagFamily| running.major == major(tag) && TagScheme::of(tag) != Some(TagScheme::Date);
+        if let Some((release, shape)) = running.filter(is_of_line).and_then(|running| running.release.as_ref())
             && let Some((its, place)) =
                 Release::parse(tag).filter(|its| its.is_comparable(release)).map(|its| its.shape())
             && its == *shape
@@ -584,7 +587,7 @@ mod tests {
         assert_eq!(
             told,
             [
-                ("1.31.0", "1.31 1 latest".to_owned(), Some(ImageRunState::Moved)),
+                ("1.31.0", "1 1.31 latest".to_owned(), Some(ImageRunState::Moved)),
                 ("1.30.2", "1.30".to_owned(), Some(ImageRunState::Now)),
                 ("edge", "stable".to_owned(), Some(ImageRunState::Before)),
             ],

@@ -16,7 +16,6 @@ use crate::config::{Binding, StyleRole, Theme};
 use crate::dialogs::{footer_input, login};
 use crate::model::rollback::{RollbackTargetSummary, UndoneParts, target_summary};
 use crate::model::selection::Selection;
-use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice};
 use crate::prompts::ActionToConfirm;

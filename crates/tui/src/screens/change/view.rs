@@ -2,7 +2,7 @@
 //! with its steps, and the current step's tasks.
 //!
 //! ```text
-//!  change of database storefront · 17.9-…-2@1f2e                                        1 of 2 steps · 00:31
+//!  Update 2 services of storefront to 18.3                                           1 of 2 services · 00:31
 //!  ━━━━━━━━━━━━━━━━━━━━─────────────────  62 % · 1 of 2 new tasks running · the last step took 00:19
 //!  ● 1  n1 on host-2   17.9 → 18.3@ab12   ✓ check 0.2s  ✓ update 02:15:01  ◐ starting 00:24  · watching
 //! ```
@@ -12,6 +12,9 @@ mod unit;
 
 use crate::layout::Area as _;
 use crate::model::changes::name_cells;
+use crate::widgets::symbols;
+use crate::wrap::end;
+use pinnace_core::plan::Plan;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -35,7 +38,7 @@ use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
 use crate::widgets::unit_details::{self, parts};
-use crate::wrap::{middle, width, wrapped};
+use crate::wrap::{width, wrapped};
 use pinnace_core::change::{ChangeAdvance, WHOLE};
 
 /// Draws the change screen.
@@ -143,11 +146,10 @@ impl<'a> ChangeView<'a> {
         if let (Some(begun), None) = (progress.begun, &progress.ended) {
             text = format!("{text} · {}", span(self.model.now.since(begun)));
         }
-        let what = self.seen.plan.map(|plan| format!(" · {}", plan.aim())).unwrap_or_default();
+        let unread = || format!("Change of {} {}", group.kind.as_str(), clean(&group.name));
+        let title = self.seen.plan.map_or_else(unread, Plan::title).replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
-        pen.gap(1).put(StyleRole::Title, &format!("change of {} {}", group.kind.as_str(), clean(&group.name)));
-        let most = pen.room().saturating_sub(width(&text) + 2);
-        pen.put(StyleRole::Text, &middle(&what, most));
+        pen.gap(1).put(StyleRole::Title, &end(&title, self.room.saturating_sub(width(&text) + 3)));
         pen.until(self.room.saturating_sub(width(&text))).put(StyleRole::Dim, &text);
         pen.line()
     }

@@ -363,6 +363,8 @@ impl Screen for FleetState {
         let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
         let label = match action {
             Action::Redeploy if is_on_nodes => return Some(format!("spread {}", self.uneven.as_ref()?.counted())),
+            Action::Left if self.pane == FocusedPane::Services => "fold",
+            Action::Right if self.pane == FocusedPane::Services => "unfold",
             Action::NextPane if self.pane == FocusedPane::Services => "nodes",
             _ if has_marks && marked_actions::changes_services(action) => {
                 return Some(marked_actions::label(model, self, action));

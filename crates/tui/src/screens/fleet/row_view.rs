@@ -39,6 +39,8 @@ pub(crate) struct FleetColumns<'a> {
 const LEAD: usize = 7;
 
 const TASKS: usize = 7;
+/// The cells that a db node keeps for itself and its host, even if a tag is cut for that.
+const NODE_NAME: usize = 14;
 
 /// The width of the table from which the state's word and the age are shown.
 const STATE_FROM: usize = 72;
@@ -48,19 +50,22 @@ pub(crate) const DIGEST_FROM: usize = 92;
 /// The cells that the names and the tags on the screen need.
 struct Needs {
     name: usize,
+    /// The cells of the names with their nodes.
+    placed: usize,
     tag: usize,
 }
 
 impl Needs {
     fn of(model: &Model, fleet: &FleetState) -> Self {
-        let mut needs = Self { name: 8, tag: 0 };
+        let mut needs = Self { name: 8, placed: 8, tag: 0 };
         for placed in super::cluster_lists::rows_on(model, fleet, fleet.top..fleet.top + super::page(model, fleet)) {
             match placed.row {
                 FleetRow::Service(row) => {
                     let host = row.host.as_ref().map_or(0, |host| width(host) + 3);
                     let badge =
                         row.marks.iter().find(|mark| !is_minor(**mark)).map_or(0, |mark| width(mark.label()) + 2);
-                    needs.name = needs.name.max(width(&row.label) + host + 1);
+                    needs.name = needs.name.max(width(&row.label) + 1);
+                    needs.placed = needs.placed.max(width(&row.label) + host + 1);
                     needs.tag = needs.tag.max(width(&short(&row.image)) + badge);
                 }
                 // The name of a group also has the cells of the states, and may give up its kind.
@@ -84,7 +89,8 @@ impl<'a> FleetColumns<'a> {
         let (word, since) = if room >= STATE_FROM { (11, 7) } else { (0, 0) };
         let (cluster, needs) = (cluster_cells(model, fleet, room), Needs::of(model, fleet));
         // Names and tags come before digests and pins.
-        let has_digests = room >= DIGEST_FROM.max(fixed + word + since + cluster + needs.name + needs.tag + 18);
+        let has_digests =
+            room >= DIGEST_FROM.max(fixed + word + since + cluster + needs.name.max(needs.placed) + needs.tag + 18);
         let (digest, from) = if has_digests { (9, 9) } else { (0, 0) };
         let digests_from = if has_digests { 0 } else { usize::MAX };
         let left = room.saturating_sub(fixed + word + since + digest + from + cluster);
@@ -93,9 +99,8 @@ impl<'a> FleetColumns<'a> {
         let fifths = if cluster > 0 { 3 } else { 2 };
         let name = ((left + since.saturating_sub(5)) * fifths / 5).clamp(8, 36);
         // Each gives the other what it does not need itself.
-        let name = name
-            .min(left.saturating_sub(needs.tag).max(needs.name))
-            .max(needs.name.min(left.saturating_sub(needs.tag)));
+        let (spare, least) = (left.saturating_sub(needs.tag), needs.name.max(needs.placed.min(NODE_NAME)));
+        let name = if spare >= least { name.max(least).max(needs.placed).min(spare) } else { name.min(least) };
         let image = left.saturating_sub(name).min(needs.tag.max(48));
         let services = LEAD + word + name;
         let tasks = Column::right("TASKS", TASKS, |row| (tasks_role(row), tasks(row)));
@@ -272,13 +277,10 @@ fn name_and_host(pen: &mut LineBuilder<'_>, row: &ServiceRow, model: &Model, wor
     }
     let most = cells.saturating_sub(before - pen.room());
     let host = row.host.as_ref().map(|host| format!(" · {host}")).unwrap_or_default();
-    // The name of a database, which only a flat list has here, is worth more than the node.
-    let is_dropped = row.cluster.is_some() && width(&row.label) + width(&host) >= most;
+    // The name is worth more than the node, of which a few letters say nothing.
+    let is_dropped = width(&row.label) + width(&host).min(if row.cluster.is_some() { most } else { 8 }) >= most;
     let host = if is_dropped { String::new() } else { host };
-    let label = middle(
-        &row.label,
-        most.saturating_sub(1 + width(&host).min(most / 2)).max(width(&row.label).min(most * 2 / 3)),
-    );
+    let label = middle(&row.label, most.saturating_sub(1));
     pen.put(text_role(row), &label);
     pen.put(StyleRole::Dim, &end(&host, cells.saturating_sub(before - pen.room() + 1)));
 }

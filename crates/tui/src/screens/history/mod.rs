@@ -88,7 +88,7 @@ impl<'a> HistoryRow<'a> {
 
 /// The identity of an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum HistoryRowId {
+pub enum HistoryRowId {
     Change(ChangeId),
     /// An event, which has no id.
     Event(Box<ExternalEvent>),
@@ -118,7 +118,7 @@ pub struct HistoryState {
     pub span: HistoryScope,
     pub filter: TextFilter,
     /// The entries that are unfolded.
-    pub(crate) open: Vec<HistoryRowId>,
+    pub open: Vec<HistoryRowId>,
     /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
     pub(crate) chosen: Option<HistoryRowId>,
     /// The first line shown.

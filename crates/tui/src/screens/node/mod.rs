@@ -86,9 +86,9 @@ impl Screen for NodeScreenState {
         match action {
             Action::Details => {
                 let task = listed.get(self.scroll.at);
-                ActionOutcome::show(
-                    task.map(|task| task_dialog(&model.clusters[self.watched.cluster], task, world.service_name(task), model.offset)),
-                )
+                ActionOutcome::show(task.map(|task| {
+                    task_dialog(&model.clusters[self.watched.cluster], task, world.service_name(task), model.offset)
+                }))
             }
             Action::NextTrouble | Action::PreviousTrouble => {
                 let bad: Vec<bool> = listed.into_iter().map(is_bad).collect();

@@ -219,8 +219,8 @@ impl Screen for OutdatedState {
             Action::Open if self.marks.is_empty() => "plan it".to_owned(),
             Action::Open => format!("plan {} marked", self.marks.len()),
             Action::MarkAll => "mark fixes".to_owned(),
-            Action::Left => "smaller".to_owned(),
-            Action::Right => "larger".to_owned(),
+            Action::Left => "smaller update".to_owned(),
+            Action::Right => "larger update".to_owned(),
             _ => return None,
         })
     }

@@ -294,8 +294,12 @@ impl<'a> PlanView<'a> {
                 self.text(StyleRole::Accent, &line.replace('→', symbols::arrow(ascii(self.model))), lines);
             }
             let (from, parts) = (lines.len(), step.parts().len());
-            lines.push(self.step_line(at, step));
+            let (line, before) = self.step_line(at, step);
+            lines.push(line);
             self.parts(step.parts(), lines);
+            if let Some(before) = before.filter(|_| self.is_short) {
+                self.text(StyleRole::Removed, &format!("instead of {before}"), lines);
+            }
             if step.action != StepAction::None {
                 self.opened(at, step, lines);
             }
@@ -307,7 +311,8 @@ impl<'a> PlanView<'a> {
         }
     }
 
-    fn step_line(&self, at: usize, step: &Step) -> Line<'static> {
+    /// Builds the line of a step; also returns the value before it, if that has no room in the line.
+    fn step_line(&self, at: usize, step: &Step) -> (Line<'static>, Option<String>) {
         let role = match step.action {
             StepAction::None => StyleRole::Dim,
             StepAction::Rollback | StepAction::Update => StyleRole::Accent,
@@ -328,11 +333,11 @@ impl<'a> PlanView<'a> {
         let Values { from, to } = step.image().map_or_else(|| step.values(image_at), images);
         if step.action == StepAction::None {
             pen.put(StyleRole::Dim, &middle(&from, pen.room()));
-            return pen.line();
+            return (pen.line(), None);
         }
         if step.parts_alone().is_some() {
             pen.put(StyleRole::Dim, &middle(&format!("image {from} stays"), pen.room()));
-            return pen.line();
+            return (pen.line(), None);
         }
         // Red and green are for images: `active` is not bad, and no replicas are not good.
         let (removed, added) =
@@ -349,18 +354,18 @@ impl<'a> PlanView<'a> {
             } else {
                 (from, to)
             };
-            if is_long(&from, &to) && width(&to) > pen.room() / 2 {
+            if is_long(&from, &to) && (self.is_short || width(&to) > pen.room() / 2) {
                 pen.put(StyleRole::Dim, arrow.trim_start());
                 let to = middle(&to, pen.room());
                 pen.put(added, &to);
-                return pen.line();
+                return (pen.line(), Some(from));
             }
             let room = pen.room().saturating_sub(width(&arrow));
             let new = middle(&to, room.saturating_sub(width(&from).min(room / 2)));
             pen.put(removed, &middle(&from, room.saturating_sub(width(&new)))).put(StyleRole::Dim, &arrow);
             pen.put(added, &new);
         }
-        pen.line()
+        (pen.line(), None)
     }
 
     /// Adds a row for each part of a rollback: whether it is taken, what it is, and what becomes of it.
@@ -495,6 +500,7 @@ pub(crate) fn add_selected(page: &mut DetailLines<'_>, model: &Model, screen: &P
         (Some(step), _) => {
             add_unit(page, model, plan, step, StepView::Planned);
             add_present_tasks(page, model, screen.cluster, step);
+            unit_details::add_past(page, model, (screen.cluster, plan), step);
         }
         (None, Some(finding)) => add_finding(page, finding),
         (None, None) => {}

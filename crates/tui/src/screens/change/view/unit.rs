@@ -118,6 +118,7 @@ impl ChangeView<'_> {
         if !steps.get(at).is_some_and(|step| step.ended.is_none() && !step.tasks.is_empty()) {
             unit_details::add_present_tasks(lines, self.model, self.screen.cluster, planned);
         }
+        unit_details::add_past(lines, self.model, (self.screen.cluster, plan), planned);
     }
 
     /// Adds the last log lines of the first task that failed.
@@ -232,7 +233,7 @@ impl ChangeView<'_> {
 
     /// Adds the live details of the current step: the engine's update status, what it waits for, and its tasks.
     fn in_work(&self, at: usize, unit: &StepProgress, lines: &mut Vec<Line<'static>>) {
-        if !unit.update.is_empty() {
+        if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
             self.below(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), lines);
         }
         // An open question about the step already shows this text above.

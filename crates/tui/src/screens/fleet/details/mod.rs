@@ -3,10 +3,10 @@
 pub(crate) mod strip;
 
 use crate::widgets::line_builder::edge;
+use crate::widgets::timeline_table::add_entries;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
-use pinnace_core::journal::operator_name;
 use pinnace_core::name_list::plural;
 use pinnace_core::pins;
 use pinnace_core::pins::{MANIFEST, PinScope};
@@ -19,18 +19,18 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
+use crate::model::Model;
 use crate::model::banner::problem;
 use crate::model::nodes::{self, WatchedNode};
 use crate::model::service_settings::{self, ServiceSettingLine};
-use crate::model::{Model, ago};
 use crate::screens::fleet::cluster_lists::rebuild;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
 use crate::widgets::detail_lines::{DetailLines, GAP, LABEL};
 use crate::widgets::line_builder::{ascii, draw};
 use crate::widgets::tasks::{add_error, add_task, add_tasks};
-use crate::widgets::{node_summary, service_facts, symbols};
-use crate::wrap::{end, width};
+use crate::widgets::{node_summary, service_facts};
+use crate::wrap::width;
 
 /// The time after the start within which the first lists arrive.
 const FIRST_LISTS: std::time::Duration = std::time::Duration::from_secs(5);
@@ -141,21 +141,7 @@ fn add_changes(
     if !note.is_empty() {
         page.text(0, &[(StyleRole::Dim, note.to_owned())], 2);
     }
-    for entry in entries.iter().take(most) {
-        let (sign, role) = symbols::timeline(entry, ascii(model));
-        let age = entry.at().map(|at| ago(model, at)).unwrap_or_default();
-        let mut pen = page.pen();
-        pen.put(role, sign).gap(1).put(role, &end(entry.outcome(), page.room.saturating_sub(width(&age) + 4)));
-        let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
-        if !by.is_empty() {
-            let by = end(&format!(" · {by}"), pen.room().saturating_sub(width(&age) + 1));
-            pen.put(StyleRole::Dim, &by);
-        }
-        pen.until(page.room.saturating_sub(width(&age))).put(StyleRole::Dim, &age);
-        page.push(pen);
-        let text = entry.describe().replace('→', symbols::arrow(ascii(model)));
-        page.text(2, &[(StyleRole::Text, text)], 2);
-    }
+    add_entries(page, model, &entries[..most.min(entries.len())]);
 }
 
 /// Returns whether the task history of the selected service was read, which shows deploys by other clients.
