@@ -1,6 +1,6 @@
 //! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use crate::export;
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned};
 use crate::journal::{ChangeState, ExternalEventKind, GroupHistory, StepState, operator_name};
 use crate::plan::Scope;
+use crate::registry::FactQuery;
 use crate::sanitize::{clean, cut};
 use crate::swarm::{GroupKey, Node, NodeState, Service};
 use crate::time::{Time, age};
@@ -70,6 +71,15 @@ fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Se
     world.services.values().filter(is_meant)
 }
 
+/// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
+pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
+    let unread = world.histories().flat_map(|history| {
+        history.newest_first().filter(move |entry| entry.record.is_none() && !history.is_gone(entry))
+    });
+    let recent = unread.filter(|entry| TimelineEntry::Change(entry).at() >= Some(period.since));
+    recent.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+}
+
 /// Lists the services that need attention, the worst first.
 pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
@@ -79,10 +89,14 @@ pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
 
 impl Handover {
     pub fn new(cluster: &str, world: &World, only: Only<'_>, period: Period) -> Self {
+        let subject = match only {
+            None => cluster.to_owned(),
+            Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
+            Some((group, Scope::Member(name))) => format!("{name} of {} in {cluster}", group.name),
+            Some((group, _)) => format!("{} in {cluster}", group.name),
+        };
         let mut all = Self {
-            cluster: clean(
-                &only.map_or_else(|| cluster.to_owned(), |(group, _)| format!("{} in {cluster}", group.name)),
-            ),
+            cluster: clean(&subject),
             since: period.since,
             until: period.now,
             wrong: wrong(world, only, period),
@@ -100,8 +114,10 @@ impl Handover {
                     let from = gap.from.unwrap_or(period.since).max(period.since);
                     all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
                 }
-                entry if went_back(&entry) => all.rolled_back.push(happened(episode, period)),
-                _ => all.changed.push(happened(episode, period)),
+                entry => {
+                    all.changed.push(happened(episode, period));
+                    all.rolled_back.extend(all.changed.last().filter(|_| went_back(&entry)).cloned());
+                }
             }
         }
         all
@@ -189,11 +205,11 @@ fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     all.extend(lost.map(|node| conditions(world, node, period.now)));
     for service in troubled(world, only) {
         let Some(health) = world.health(&service.id) else { continue };
-        let since = health.since.map(|at| format!(" for {}", age(period.now.since(at)))).unwrap_or_default();
+        let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
         let why = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
         let why = why.or_else(|| world.membership(service)?.trouble).map(|why| format!(": {why}")).unwrap_or_default();
         let (state, running, desired) = (health.state.label(), health.running, health.desired);
-        all.push(format!("{} is {state}{since}, {running}/{desired} tasks run{why}", service.name));
+        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}", service.name));
     }
     for service in services(world, only) {
         let back = returned::of(world, &GroupKey::of(service), service);

@@ -35,7 +35,7 @@ actions! {
     AcceptDrift, "accept-drift", "accept", "Opens the plan that accepts what another client deployed, against a pin or a rollback; it updates no service.";
     AskDatabase, "ask-database", "ask Patroni", "Asks the Patroni of this group for roles and replication, once: by exec, or by a short job.";
     MakePermanent, "make-permanent", "make it last", "Opens the plan that writes what this database runs into the spec of its control plane.";
-    Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group.";
+    Redeploy, "redeploy", "redeploy", "Opens the plan that restarts the tasks of this service, or of its group; among the nodes, those that are unevenly spread, to rebalance them.";
     ScaleUp, "scale-up", "scale up", "Opens the plan that adds a replica to this service, or starts it again with its last number; in that plan, adds one more.";
     ScaleDown, "scale-down", "scale down", "Opens the plan that removes a replica from this service, or stops it; in that plan, removes one more.";
     SetReplicas, "set-replicas", "replicas", "Plans the number of replicas that you type for this service; 0 stops it.";
@@ -54,7 +54,7 @@ actions! {
     Files, "files", "files", "Lists the files of the image, read from its layers.";
     Details, "details", "details", "Shows the full text of the selected row or of the problem.";
     Login, "login", "log in", "Logs in to a registry, for this console only; the password is never saved.";
-    Copy, "copy", "copy", "Copies the selected row, or the plan as docker commands, to the clipboard.";
+    Copy, "copy", "copy", "Copies the selected row, the plan as docker commands, or for a task the exec command for a shell in its container.";
     CopyFix, "copy-fix", "permanent fix", "Copies the permanent fix: the text for the stack file, or for the database's spec.";
 
     // The plan.
@@ -112,7 +112,7 @@ actions! {
     NextTrouble, "next-trouble", "next trouble", "Moves to the next row or line with a problem.";
     PreviousTrouble, "previous-trouble", "previous trouble", "Moves to the previous row or line with a problem.";
     Mark, "mark", "mark", "Marks this row, or removes its mark, and moves on; then the keys that change something act on all marked rows.";
-    MarkAll, "mark-all", "mark all", "Marks all services that pass the filter, in the flat list all that it lists, or all nodes; again, removes the marks.";
+    MarkAll, "mark-all", "mark all", "Marks all services that pass the filter, in the flat list all that it lists, or all nodes; again, removes the marks. In a rollback, takes every part.";
     AllClusters, "all-clusters", "all clusters", "Lists the services of all clusters, or only those of the cluster under the cursor.";
     FlatList, "flat-list", "flat list", "Lists what is wrong in all clusters as one list, the worst first; again, cluster by cluster.";
     ToggleFold, "toggle-fold", "fold", "Folds or unfolds the selected row; takes a part of a rollback, or leaves it out.";

@@ -96,8 +96,8 @@ const WIDE_BESIDE: u16 = 160;
 /// The width that the list keeps beside the details: with less, it loses the words of the states.
 const LIST: u16 = 74;
 
-/// The width that the details get beside a list, unless a third is more.
-const DETAILS: u16 = 44;
+/// The width that the details get beside a list, unless their share is more.
+const DETAILS: u16 = 46;
 /// The least height at which the selected row has a panel of details.
 const TALL: u16 = 30;
 
@@ -213,7 +213,8 @@ pub(crate) fn fleet(size: TerminalSize, body: Rect, nodes: bool, details: Detail
 
 /// Cuts off the columns of the details that stand beside a list; none if they do not stand there.
 pub(crate) fn take_details(size: TerminalSize, list: &mut Rect, details: DetailsPlace) -> Rect {
-    let beside = (list.width / 3).max(DETAILS).min(list.width.saturating_sub(LIST));
+    let share = if list.width < LIST + 2 * DETAILS { list.width / 3 } else { list.width * 2 / 5 };
+    let beside = share.max(DETAILS).min(list.width.saturating_sub(LIST));
     list.take_right(if details.at(size) == DetailsPlace::Right { beside } else { 0 })
 }
 

@@ -29,7 +29,7 @@ pub async fn read(
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => "read-only mode makes neither an exec nor a job",
                     Effort::Ask => "no member runs",
-                    _ => "`--ask` asks Patroni, by exec or a short job",
+                    _ => "`pinnace status --ask` asks Patroni, by exec or a short job",
                 };
                 let why = survey
                     .silence

@@ -118,8 +118,10 @@ impl Machine {
     #[track_caller]
     pub fn says(&self, line: &str, code: i32, text: &str) -> Ended {
         let ended = self.shell(line);
+        // A long sentence goes on in an indented line.
+        let joined = ended.out.split("\n ").map(str::trim_start).collect::<Vec<_>>().join(" ");
         assert!(
-            ended.code == Some(code) && (ended.out.contains(text) || ended.err.contains(text)),
+            ended.code == Some(code) && [&ended.out, &joined, &ended.err].iter().any(|all| all.contains(text)),
             "{line}: {text}: {ended:#?}"
         );
         ended

@@ -22,7 +22,7 @@ fn a_service_stands_for_itself_alone_by_any_of_its_names() {
     machine.says("pinnace plan shop_a --pins - </dev/null", 2, "name the group, stack/shop");
     machine.says("pinnace check shop_a --pin $A:nosuch", 1, "image-not-found");
     machine.says(&format!("pinnace apply shop --pin A=$A:2 --pin {id}=$A:2 --pin b=$A:3 --settle 0s"), 0, "done");
-    machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --stuck 2m --ack", 0, "1 unit");
+    machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --stuck 2m --ack", 0, "Update shop_b to");
     for verb in ["pins", "pins --permanent"] {
         let ended = machine.says(&format!("pinnace {verb} shop_b"), 0, "app:2");
         assert_eq!(ended.out.matches("app:2").count(), 1, "{ended:#?}");
@@ -49,7 +49,7 @@ fn an_image_is_taken_as_it_is_printed() {
         machine.says(&format!("pinnace where {form}"), 0, "shop_b");
         machine.says(&format!("pinnace inspect {form}"), 0, digest);
     }
-    machine.says("pinnace rollback shop_a --to app:1 --dry-run", 0, "1 unit");
+    machine.says("pinnace rollback shop_a --to app:1 --dry-run", 0, "Roll back shop_a to app:1");
     machine.says(&format!("pinnace rollback shop_a --to 3@{} --dry-run", &digest[..8]), 1, "no-way-back");
     machine.says("pinnace plan shop_a --pin $A:1@0123abcd", 2, "write the whole digest");
     machine.says("pinnace plan shop_a --pin https://$A:2", 1, "`https://` is not part of an image reference");

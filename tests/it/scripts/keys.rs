@@ -119,6 +119,10 @@ impl Desk {
         }
     }
 
+    pub(super) fn resize(&mut self, (width, height): (u16, u16)) {
+        self.take(Msg::Resize(TerminalSize { width, height }));
+    }
+
     /// Returns the context of the top screen.
     pub(super) fn screen(&self) -> KeyContext {
         self.state.screen_context()

@@ -64,7 +64,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
 #[test]
 fn no_key_waits_for_the_next_one_because_of_a_resize() {
     let (mut terminal, _folder) = demo((120, 40));
-    let is_help = |text: &str| text.contains("more lines below");
+    let is_help = |text: &str| text.contains("all other commands");
     terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
     for at in 0..60_u16 {
         terminal.resize((110 + at % 2, 40));
@@ -207,12 +207,12 @@ fn leaving_while_a_change_runs_says_how_it_ended() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("up to date"));
     terminal.choose("apply");
-    terminal.wait("the change", SOON, |text| text.contains("stop after unit"));
+    terminal.wait("the change", SOON, |text| text.contains("◐ starting"));
     terminal.press("\u{3}");
     terminal.wait("the question", SOON, |text| text.contains("Quit while a change is running?"));
     terminal.choose("quit");
     assert_eq!(terminal.end(3 * SOON), 0);
     let written = terminal.written();
-    let last = written.rsplit("finishing the current unit of the change of ").next().unwrap_or_default();
+    let last = written.rsplit("finishing the current step of the change of ").next().unwrap_or_default();
     assert!(last.contains(" ended: done") && !written.contains("pinnace resume"), "{last}");
 }

@@ -30,7 +30,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.wait("the plan", SOON, |text| text.contains("up to date"));
     let last = console.text();
     // Each frame is in the file as soon as it was drawn.
-    console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("EFFECT"));
+    console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("instead"));
     console.press("\u{3}");
     assert_eq!(console.end(SOON), 0);
     console.assert_given_back();
@@ -45,7 +45,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     player.wait("the end", SOON, |text| text.contains(" end ") && text.contains("110x35 cut to 80x23"));
     player.resize((120, 40));
     let first = last.lines().next().unwrap().trim_end();
-    player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("EFFECT"));
+    player.wait("the whole screen", SOON, |text| text.starts_with(first) && text.contains("up to date"));
     player.press("q");
     assert_eq!(player.end(SOON), 0);
     player.assert_given_back();

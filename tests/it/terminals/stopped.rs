@@ -123,7 +123,7 @@ fn a_change_that_outlives_the_terminal_reads_no_keys() {
     let (mut terminal, process) = demo_without_signals(folder.path(), (80, 24));
     terminal.choose("roll back");
     terminal.choose("apply");
-    terminal.wait("the change", SOON, |text| text.contains("converge"));
+    terminal.wait("the change", SOON, |text| text.contains("starting"));
     drop(terminal);
     // The unit in work still ends. Reading a closed terminal in a loop would take a processor of a manager. Until the console
     // notices that it was closed, which takes a busy machine a moment, it does.

@@ -87,12 +87,13 @@ fn share(step: &StepProgress, (tasks, of): (u64, u64), (now, settle): (Time, Dur
     match (step.state, step.phases.last()) {
         (StepState::Untouched, _) => 0,
         _ if is_over(step) => WHOLE,
-        (_, Some((StepPhase::Settle, from))) => {
+        // A canary is watched before the other tasks start.
+        (_, Some((StepPhase::Settle, from))) if tasks >= of => {
             let (took, all) = (now.since(*from).as_millis(), settle.as_millis().max(1));
             // It is over once the engine confirms it, not before.
             900 + u64::try_from(100 * took / all).unwrap_or(99).min(99)
         }
-        (_, Some((StepPhase::Converge, _))) => 100 + 800 * tasks / of.max(1),
+        (_, Some((StepPhase::Converge | StepPhase::Settle, _))) => 100 + 800 * tasks / of.max(1),
         _ => 50,
     }
 }

@@ -27,7 +27,7 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             is_rolled_back().then_some("was rolled back here")?
         };
         let message = format!("{} {what}", case.image.short(false));
-        let hint = "find the reason first: press `h` for the history, `l` for the logs";
+        let hint = "find the reason first, in the history (`h`) and the logs (`l`)";
         Some(FindingWithoutSubject::new(Severity::Warning, Code::FailedHere, message, hint))
     })
 }

@@ -176,7 +176,7 @@ fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWithou
         UpdateState::Updating | UpdateState::RollbackStarted => (
             "is running",
             "continues",
-            "wait for it to end, or go on: the engine then replaces every task that differs from this plan",
+            "go on to replace every task that differs from this plan, or wait for it to end",
         ),
         UpdateState::Paused | UpdateState::RollbackPaused => {
             ("is paused", "resumes", "go on: this is the way out of a paused rollout")

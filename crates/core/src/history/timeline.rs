@@ -267,7 +267,7 @@ fn describe_change(entry: &ChangeEntry) -> String {
     let active: Vec<&Step> = record.plan.active().map(|(_, unit)| unit).collect();
     let Some(first) = active.first() else {
         let plan = &record.plan;
-        let does_anything = plan.changes_pins() || !plan.accepts.is_empty();
+        let does_anything = plan.changes_pins() || !plan.accepts.is_empty() || plan.ends_hold.is_some();
         return if does_anything { plan.describe_without_steps() } else { "no change".to_owned() };
     };
     let Values { from, to } = first.values(short);

@@ -1,6 +1,6 @@
 //! A plan as it is read first: a title with the difference, and what holds for this plan and not for every other.
 
-use super::{Plan, PlanKind, Step, StepAction, Values};
+use super::{Plan, PlanKind, Remark, Step, StepAction, Values};
 use crate::finding::Finding;
 use crate::image::ImageRef;
 use crate::name_list::{join_names, plural};
@@ -11,32 +11,6 @@ use crate::swarm::GroupKind;
 const REMARKS: usize = 6;
 /// The longest image in a title that keeps its name in front of its tag.
 const NAMED_IMAGE: usize = 24;
-
-/// An effect of a step that most steps do not have.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remark {
-    pub text: String,
-    /// Set if it can cost availability, or the way back.
-    pub is_risk: bool,
-}
-
-impl Remark {
-    pub(super) fn fact(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_risk: false }
-    }
-
-    pub(super) fn risk(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_risk: true }
-    }
-}
-
-impl Step {
-    /// Adds a remark, also to the notes.
-    pub(super) fn remark(&mut self, remark: Remark) {
-        self.notes.push(remark.text.clone());
-        self.remarks.push(remark);
-    }
-}
 
 impl Plan {
     /// Says what the plan does: `Roll back shop_web to web:1.6`.
@@ -56,6 +30,9 @@ impl Plan {
             _ if self.kind == PlanKind::Nodes => return "Nothing to change on the nodes".to_owned(),
             [] if self.ends_hold.is_some() || !self.accepts.is_empty() => {
                 return capitalised(&self.describe_without_steps());
+            }
+            [] if self.steps.iter().any(|step| !step.parts().is_empty()) => {
+                return format!("Choose what to undo in {group}");
             }
             [] if self.changes_pins() => return format!("Change the pins of {group}"),
             [] => return format!("Nothing to change in {group}"),

@@ -22,7 +22,6 @@ mod steps;
 mod stored;
 mod summary;
 
-pub use brief::Remark;
 pub use concurrent_changes::{Interference, may_touch};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
@@ -48,6 +47,7 @@ pub(crate) use steps::node::manager_votes::ManagerVotes;
 pub use steps::node::planning::{REJOIN, removal_obstacle};
 pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, TaskForecast};
 pub use steps::node::{NodeAction, NodeStep};
+pub use steps::remark::Remark;
 pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::scale::judge::assess_scale;
 pub use steps::scale::planning::forbids_scaling;

@@ -167,7 +167,7 @@ mod tests {
         let impact =
             |restarts: u64, may_keep: bool| serde_json::json!({"restarts": restarts, "stays": 0, "may_keep": may_keep});
         assert_eq!(headline(impact(3, true)), "up to 3 tasks to start");
-        assert_eq!(headline(impact(3, false)), "1 service · 3 tasks to start");
-        assert_eq!(headline(impact(0, false)), "1 service · no task runs");
+        assert_eq!(headline(impact(3, false)), "3 tasks to start");
+        assert_eq!(headline(impact(0, false)), "no task runs");
     }
 }

@@ -58,6 +58,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
             wants.extend(state.top().wanted_facts(&state.model, cluster));
         }
         wants.extend(group_queue::queries(state, cluster));
+        wants.extend(super::handover::queries(state, cluster));
         if let Some(Dialog::Images(picker)) = &state.modal {
             wants.extend(picker.queries(&state.model, cluster));
         }

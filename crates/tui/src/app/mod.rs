@@ -12,6 +12,7 @@ mod external_deploys;
 mod footer;
 mod go_to;
 mod group_queue;
+mod handover;
 mod header;
 mod input_line;
 pub mod last_lines;
@@ -24,9 +25,6 @@ pub mod tour;
 pub mod update;
 pub mod view;
 
-use crate::clipboard::copy_named;
-use crate::prompts::Copyable;
-use pinnace_core::handover::{Handover, Period};
 use std::collections::BTreeMap;
 
 use pinnace_core::export::FixFormat;
@@ -88,6 +86,8 @@ pub struct State {
     pub attended: BTreeMap<ClusterId, Effect>,
     /// Set if a signal or the loss of the terminal ends the console, and not the operator.
     pub is_terminated: bool,
+    /// The handover that waits for records of the journal.
+    handover: Option<handover::Awaited>,
 }
 
 /// The open dialog; it receives all keys.
@@ -146,6 +146,7 @@ impl State {
             remembered: RememberedLayout::default(),
             attended: BTreeMap::new(),
             is_terminated: false,
+            handover: None,
         };
         state.remembered = RememberedLayout::of(&state);
         state
@@ -309,22 +310,11 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
         Action::Mouse => state.model.mouse.is_on = !state.model.mouse.is_on,
         Action::DetailsPane => details::turn(&mut state.model, &mut state.fleet),
         Action::CopyFix => copy_fix(state, effects),
-        Action::Report => show_report(state, effects),
+        Action::Report => handover::open(state),
         Action::Back => leave(state, effects),
         Action::Forward => state.screens.extend(state.closed.pop()),
         _ => dialog::open(state, action),
     }
-}
-
-/// Shows the handover of the selected cluster, and copies it.
-fn show_report(state: &mut State, effects: &mut Vec<Effect>) {
-    let (model, one) = (&state.model, &state.model.clusters[state.selection().cluster]);
-    let period = Period::until(model.now, None, model.offset);
-    let text = Handover::new(one.title(), &one.world, None, period).markdown(model.offset);
-    let dialog = TextDialog::new("handover".to_owned(), text.lines().map(str::to_owned).collect());
-    let copy = Copyable { what: "the report".to_owned(), text };
-    copy_named(&mut state.model, &copy, effects);
-    state.set_dialog(Some(Dialog::Detail(TextDialog { copy: Some(copy), ..dialog })));
 }
 
 /// Names the keys that help with a refused action and work now; empty if there are none.

@@ -164,6 +164,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     changes::settle_question(state);
     follow_details(state);
     group_queue::advance(state, &mut effects);
+    super::handover::advance(state, &mut effects);
     stack::follow_cluster(state);
     let count = state.screens.len();
     for (at, screen) in state.screens.iter_mut().enumerate() {

@@ -115,26 +115,25 @@ mod tests {
     }
 
     #[test]
-    fn the_terminals_own_colours_can_be_read_on_black_and_on_white() {
+    fn the_default_has_only_the_terminals_own_colours() {
         let (theme, _) = Theme::load("ansi16", &[]);
+        let own = [Color::Red, Color::Yellow, Color::Green, Color::Cyan, Color::Magenta];
         for role in StyleRole::ALL {
             let style = theme.style(*role);
-            assert!(style.bg.is_none_or(|bg| bg == Color::Reset), "{role}: no ground of its own");
-            for ground in [(0, 0, 0), (255, 255, 255)] {
-                let ratio = style.fg.and_then(rgb).map_or(21.0, |fg| contrast(fg, ground));
-                assert!(ratio >= 3.0, "{role} {ratio:.2}");
-            }
+            assert!(style.bg.is_none() && style.fg.is_none_or(|fg| own.contains(&fg)), "{role}: {style:?}");
         }
+        let roles = [StyleRole::Failing, StyleRole::Waiting, StyleRole::Ok, StyleRole::Key];
+        assert_eq!(roles.map(|role| theme.style(role).fg.unwrap()), own[..4]);
+        assert_eq!(theme.style(StyleRole::Selection).fg, None, "a selected row keeps its colours");
     }
 
     #[test]
-    fn what_is_well_is_plain_and_trouble_is_not() {
+    fn trouble_looks_neither_plain_nor_well() {
         for theme in shipped() {
             let of = |role| theme.style(StyleRole::Screen).patch(theme.style(role));
-            assert_eq!(of(StyleRole::Ok), of(StyleRole::Text), "{}", theme.name());
             assert_eq!(theme.style(StyleRole::Text).fg, None, "{}", theme.name());
             for role in [StyleRole::Failing, StyleRole::Waiting, StyleRole::Dim, StyleRole::Selection] {
-                assert_ne!(of(role), of(StyleRole::Text), "{} {role}", theme.name());
+                assert!(of(role) != of(StyleRole::Text) && of(role) != of(StyleRole::Ok), "{} {role}", theme.name());
             }
         }
     }

@@ -265,6 +265,15 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
         world.history(&group).pins().map_err(|_| Unavailable::Reading)?;
         return Ok(Intent::PickImage { targets: vec![PinTarget { cluster, group, key: PinScope::Group }], name });
     }
+    // Of a stack, the members of its Patroni cluster have one image.
+    if selection.service.is_none() && world.database_report(&group).is_some() {
+        let members = world.members(&group).filter(|service| world.membership(service).is_some());
+        let targets: Vec<_> =
+            members.map(|one| pin_of(model, cluster, group.clone(), one)).collect::<Result<_, _>>()?;
+        if !targets.is_empty() {
+            return Ok(Intent::PickImage { targets, name: format!("the database of {}", group.name) });
+        }
+    }
     let service = world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
     Ok(Intent::PickImage { targets: vec![pin_of(model, cluster, group, service)?], name: member_of(service) })
 }

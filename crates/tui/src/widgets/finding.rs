@@ -28,13 +28,18 @@ pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) 
     lines
 }
 
-/// Builds one line with as much of a finding as fits.
-pub(crate) fn beginning(finding: &Finding, theme: &Theme, room: usize, ascii: bool) -> Line<'static> {
+/// Builds at most so many lines with as much of a finding's statement as fits.
+pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usize, ascii: bool) -> Vec<Line<'static>> {
     let (sign, role) = symbols::severity(finding.severity, ascii);
     let role = if finding.severity == Severity::Info { StyleRole::Dim } else { role };
-    let mut pen = LineBuilder::new(theme, room);
-    pen.gap(2).put(role, sign).gap(1).put(role, &statement(finding));
-    pen.line()
+    let mut pieces = wrapped(&statement(finding), room.saturating_sub(4));
+    let last = pieces.split_off(pieces.len().min(most.max(1)) - 1).join(" ");
+    let line = |(at, piece): (usize, String)| {
+        let mut pen = LineBuilder::new(theme, room);
+        pen.gap(2).put(role, if at == 0 { sign } else { " " }).gap(1).put(role, &piece);
+        pen.line()
+    };
+    pieces.into_iter().chain([last]).enumerate().map(line).collect()
 }
 
 fn statement(finding: &Finding) -> String {

@@ -12,7 +12,7 @@ fn is_job(call: &Call) -> bool {
 async fn each_node_pulls_before_the_first_update() {
     let swarm = shop("");
     let operator = swarm.at("node-1");
-    let said = apply(&operator, "2", &["--pull-first", &format!("--pin=api={HUB}/app:2")]).await.exit(0);
+    let said = apply(&operator, "2", &["--pull-first", "--verbose", &format!("--pin=api={HUB}/app:2")]).await.exit(0);
     for text in
         ["pull on 3 nodes before any task stops", "pulling on node-1, node-2, node-3", "pulled first on 3 nodes"]
     {

@@ -21,7 +21,7 @@ async fn what_another_console_does_is_on_screen_and_taken_over_when_it_falls_sil
     let mut theirs = Desk::open(&first, (140, 40));
     theirs.plan("bad").await;
     theirs.press("a");
-    mine.wait("that somebody changes it", 10, |text| text.contains("change by ") && text.contains(": 0 of 3 units"))
+    mine.wait("that somebody changes it", 10, |text| text.contains("change by ") && text.contains(": 0 of 3 steps"))
         .await;
     mine.press("/");
     mine.type_in("storefront");

@@ -132,7 +132,7 @@ async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
         let second = swarm.at("node-2");
         let offer = second.run(&["resume", &change]).await.exit(3).out;
         assert!(offer.contains(says), "{offer}");
-        assert!(offer.contains("--roll-back end the change: no unit has the new image"), "{offer}");
+        assert!(offer.contains("--roll-back end the change: nothing has the new image"), "{offer}");
         let resumed = second.run(&["resume", &change, "--continue", "--settle", "0", "--json"]).await.exit(5).json();
         let wanted = json!(["superseded", "done"]);
         assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &wanted), "{resumed:#}");

@@ -218,7 +218,7 @@ async fn a_digest_that_ran_comes_back_without_its_registry_on_a_second_key() {
     desk.wait("the service", 10, |text| text.contains("1 shown")).await;
     desk.press("g g j R");
     desk.wait("the plan back", 60, |text| text.contains("up to date")).await;
-    assert!(desk.text().contains("warning not-verified"), "{}", desk.text());
+    assert!(desk.text().contains("! r.example:5000 cannot be reached"), "{}", desk.text());
     desk.press("a");
     desk.wait("that it waits", 5, |text| text.contains("accept the unverified image")).await;
     desk.press("w");
@@ -241,7 +241,8 @@ async fn a_registry_that_never_answers_holds_a_rollback_up_for_seconds_only() {
         .unwrap();
     let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(3);
     assert!(
-        said.out.contains("warning not-verified") && said.out.contains("did not answer in full within 5 s"),
+        said.out.contains("! r.example:5000 cannot be reached")
+            && said.out.contains("did not answer in full within 5 s"),
         "{said:?}"
     );
     assert!(said.took < Duration::from_secs(7), "{said:?}");

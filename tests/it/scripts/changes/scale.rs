@@ -96,7 +96,7 @@ async fn up_down_and_back_to_the_letter() {
     assert_eq!((&back["plan"]["kind"], &back["plan"]["units"][0]["action"]), (&json!("scale"), &json!("back")));
     assert_eq!(swarm.spec("web").await, before);
     assert_eq!(swarm.tasks(&["web"]).await.len(), 3);
-    let down = operator.run(&["scale", "web=1"]).await.exit(0);
+    let down = operator.run(&["scale", "web=1", "--verbose"]).await.exit(0);
     assert!(down.out.contains("2 tasks end: slots") && down.out.contains("3 replicas → 1 replica"), "{}", down.out);
     // The plan names the slots that end, and the engine ends exactly those.
     let stays = swarm.tasks(&["web"]).await;
@@ -218,7 +218,7 @@ async fn what_cannot_be_scaled_or_taken_back_says_why() {
         (&["scale", "web=2", "web=3"], 2, "named twice"),
         (&["scale", "web=2", "cafe_api=3"], 2, "several groups"),
         (&["scale", "shop=2"], 2, "has several services"),
-        (&["scale", "nobody=2"], 2, "no group, member or service"),
+        (&["scale", "nobody=2"], 2, "no group or service"),
     ] {
         let said = operator.run(args).await;
         assert!(said.code == Some(code) && format!("{}{}", said.out, said.err).contains(words), "{said:?}");

@@ -157,7 +157,7 @@ async fn a_rollback_is_direct_and_one_key_makes_it_last() {
     desk.press("V");
     desk.wait("the plan", 30, |text| text.contains("control plane") && text.contains("a apply")).await;
     desk.press("a");
-    desk.wait("the end", 300, |text| text.contains("done")).await;
+    desk.wait("the end", 300, |text| text.contains("Done.")).await;
     next_update(&operator).await;
     assert_eq!(runs(&operator), [OLD; 3]);
 }

@@ -83,3 +83,20 @@ async fn one_key_asks_once() {
     desk.idle(120).await;
     assert_eq!((made(), jobs(&swarm).await, desk.text().contains("has diverged")), (once, 0, true));
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_image_picked_for_the_stack_goes_to_its_members_alone() {
+    let swarm = stack(Reach::Port).led_by(1);
+    let mut desk = crate::scripts::keys::Desk::open(&swarm.at("node-1"), (80, 24));
+    desk.wait("the fleet", 10, |text| text.contains("db stack")).await;
+    desk.press("g g right");
+    desk.wait("the roles", 30, |text| text.contains("primary")).await;
+    desk.press("g g I");
+    desk.wait("the tags", 10, |text| text.contains(" tags")).await;
+    desk.type_in("2");
+    desk.press("enter");
+    desk.wait("the plan", 30, |text| text.contains("Update 3 services of db to patroni:2") && text.contains("a apply"))
+        .await;
+    assert!(!desk.text().contains("is down until") && !desk.text().contains("more line"), "{}", desk.text());
+    println!("{}", desk.text());
+}

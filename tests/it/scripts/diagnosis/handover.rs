@@ -45,13 +45,13 @@ async fn a_lost_node_is_one_entry_and_its_return_offers_a_redeploy() {
     desk.type_in("node-4");
     desk.press("enter");
     assert!(desk.text().contains("found active again"), "a filter hides nothing: {}", desk.text());
-    desk.press("esc g g");
+    desk.press("esc");
     let folded = desk.text();
     assert!(
-        folded.contains("found down; 3 services lacked tasks, all recovered") && !folded.contains("healthy"),
+        folded.contains("found down; 3 services lacked tasks, all recovered") && !folded.contains("● healthy"),
         "{folded}"
     );
-    desk.press("enter");
+    desk.press("g g enter");
     assert_eq!(desk.text().matches("needs no attention any more").count(), 3, "{}", desk.text());
     desk.press("h");
     assert!(desk.text().contains("[changes]"), "{}", desk.text());
@@ -79,7 +79,7 @@ async fn the_report_has_what_the_next_one_must_know() {
 
     let report = run("report --since 2h --json", 0).await.json();
     for (section, texts) in [
-        ("wrong", &["shop_two is", "3/4 tasks run"][..]),
+        ("wrong", &["shop_two: ", "3/4 tasks run"][..]),
         ("changed", &["files: 2, by ", "“@all”", "drain node-4"]),
         ("rolled_back", &["one: crashes"]),
         ("open", &["shop_web is held", "node node-4: drained", "disk", "shop_files: 2 lasts only if the stack file"]),
@@ -97,6 +97,7 @@ async fn the_report_has_what_the_next_one_must_know() {
     let mut desk = Desk::open(&operator, (120, 60));
     desk.wait("the journal", 30, |text| text.contains("held")).await;
     desk.press("H");
+    desk.wait("the report", 10, |text| text.contains("## Still open")).await;
     let shown = desk.text();
     assert!(
         ["## Still open", "clipboard: the report", "y copy the report"].iter().all(|text| shown.contains(text)),

@@ -148,9 +148,9 @@ impl Set {
         lists.flatten().collect()
     }
 
-    /// Opens a console of this height at the case's place.
-    async fn open(&self, case: &Case, rows: u16) -> Desk {
-        let mut desk = Desk::open(&self.operator, (80, rows));
+    /// Opens a console at the case's place.
+    async fn open(&self, case: &Case) -> Desk {
+        let mut desk = Desk::open(&self.operator, (80, 100));
         desk.wait("the first screen", 10, |text| text.contains(case.group)).await;
         desk.press("/");
         desk.type_in(case.group);
@@ -215,11 +215,13 @@ async fn holds(case: &'static Case) {
     let hint = text("hint").replace(" in the console", "");
     let message = text("message").replace(" in the console", "");
     let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
-    set.open(case, 100).await.wait(&format!("{message}; {hint}, whole"), 60, whole).await;
+    let mut desk = set.open(case).await;
+    desk.wait(&format!("{message}; {hint}, whole"), 60, whole).await;
     if matches!(case.at, At::Plan | At::Back) && case.weight != "info" {
         let beginning = squeezed(&message.chars().take(12).collect::<String>());
         let is_on_top = |text: &str| squeezed(&text.lines().take(10).collect::<String>()).contains(&beginning);
-        set.open(case, 24).await.wait(&format!("{message}, in the first ten lines"), 60, is_on_top).await;
+        desk.resize((80, 24));
+        desk.wait(&format!("{message}, in the first ten lines"), 60, is_on_top).await;
     }
     if !case.fine.is_empty() {
         let told = set.told(case, case.fine, 2).await;

@@ -92,7 +92,7 @@ async fn a_signal_is_no_order_of_a_person() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.plan("2").await;
     desk.press("s a");
-    desk.wait("the change", 30, |text| text.contains("converge")).await;
+    desk.wait("the change", 30, |text| text.contains("◐ starting")).await;
     desk.hang_up().await;
     let view = swarm.at("node-3").run(&["history", "storefront", "--json"]).await.exit(0).json();
     let orders = view["changes"][0]["orders"].as_array().unwrap();

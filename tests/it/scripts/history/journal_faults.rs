@@ -212,5 +212,5 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     desk.press("/");
     desk.type_in("shop_a");
     desk.press("enter g g R");
-    desk.wait("the warning", 20, |text| text.contains("only-in-journal") && text.contains("by eve")).await;
+    desk.wait("the warning", 20, |text| text.contains("! only the journal says") && text.contains("by eve")).await;
 }

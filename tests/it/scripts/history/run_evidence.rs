@@ -157,7 +157,8 @@ async fn what_is_not_known_to_have_run_is_offered_with_a_warning_and_never_chose
     desk.press("enter");
     assert!(desk.text().contains("already has this image"), "the cursor is on what runs: {}", desk.text());
     desk.press("down enter");
-    desk.wait("the plan", 30, |text| text.contains("up to date") && text.contains("not-known-to-run")).await;
+    desk.wait("the plan", 30, |text| text.contains("up to date") && text.contains("! 1 is not known to have run here"))
+        .await;
     desk.press("a");
     desk.wait("the warning holds it", 30, |text| text.contains("acknowledge")).await;
     desk.press("w a");

@@ -60,6 +60,22 @@ async fn each_warning_of_a_drain_begins_in_the_first_ten_lines() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_running_task_has_a_command_for_a_shell() {
+    let swarm = swarm("");
+    let mut desk = plan(&swarm, "d").await;
+    desk.press("esc enter");
+    desk.wait("the tasks", 10, |text| text.contains("● running")).await;
+    desk.press("D");
+    assert!(
+        ["│ container ", "exec -it ", "y copy the command"].iter().all(|it| desk.text().contains(it)),
+        "{}",
+        desk.text()
+    );
+    desk.press("esc y");
+    assert!(desk.text().contains("clipboard: docker -H ssh://node-"), "{}", desk.text());
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_help_is_one_screen() {
     let swarm = swarm("");
     for keys in ["", "enter", "tab", "l", "h", "u", "B", "d", "p", "tab enter"] {

@@ -217,9 +217,9 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     desk.wait("the error under its line", 10, |text| text.contains("draft, not applied · 1 error")).await;
     assert_eq!(desk.text().matches("error image-not-found").count(), 1);
     desk.press("esc P");
-    desk.wait("the blocked plan", 10, |text| text.contains("nothing to apply: errors block 3 units")).await;
+    desk.wait("the blocked plan", 10, |text| text.contains("nothing to apply: errors block 3 services")).await;
     desk.press("a");
-    assert!(desk.text().contains("apply: errors block every unit"), "{}", desk.text());
+    assert!(desk.text().contains("apply: errors block every step"), "{}", desk.text());
     assert!(script.operator.calls().iter().all(|call| !call.is_write()), "nothing is posted");
     script.end().await;
 }
@@ -245,7 +245,7 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     desk.type_in(OURS[0]);
     desk.press("enter g g R");
     desk.wait("the plan back", 10, |text| text.contains("up to date")).await;
-    assert!(desk.text().contains("1 service · 1 task to start"), "{}", desk.text());
+    assert!(desk.text().contains(" 1 task to start"), "{}", desk.text());
     let back = script.json(&["rollback", "storefront"], 0).await;
     assert_eq!((&back["outcome"], &back["units"]), (&json!("done"), &json!(["done"])));
     assert_eq!(script.listed().await, vec![(MANIFEST.to_owned(), "1/1".to_owned()); 3]);

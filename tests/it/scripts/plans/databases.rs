@@ -103,7 +103,7 @@ async fn the_console_offers_stop_first_and_the_override() {
         desk_at(&mut desk, "db").await;
         desk.press("d");
         let offers = |text: &str| text.contains("U set stop-first") && text.contains("O override");
-        desk.wait("the blocked plan", 10, |text| text.contains("errors block 1 unit") && offers(text)).await;
+        desk.wait("the blocked plan", 10, |text| text.contains("errors block 1 service") && offers(text)).await;
         desk.press(key);
         desk.wait("the choice", 10, |text| text.contains(chosen)).await;
         desk.press("a");
@@ -186,10 +186,10 @@ async fn the_console_pauses_after_each_member() {
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("stack")).await;
     desk.press("g g d");
-    let is_ready = |text: &str| text.contains("pauses after each unit") && text.contains("1 warning to acknowledge");
+    let is_ready = |text: &str| text.contains("pauses after each step") && text.contains("1 warning to acknowledge");
     desk.wait("the plan", 10, is_ready).await;
     desk.press("w a");
-    desk.wait("the pause", 60, |text| text.contains("1 of 4 units is done. Continue with the next?")).await;
+    desk.wait("the pause", 60, |text| text.contains("1 of 4 services is done. Continue with the next?")).await;
     assert_eq!(operator.calls().iter().filter(|call| call.landed()).count(), 1);
 }
 

@@ -144,7 +144,7 @@ async fn the_footer_names_the_parts_and_space_leaves_one_out() {
         println!("{}", desk.text());
         desk.press("R");
         row(&mut desk, "up to date").await;
-        assert!(has_row(&desk.text(), "stack site · about") && has_row(&desk.text(), "[x] environment MODE restored"));
+        assert!(has_row(&desk.text(), "s · up to date") && has_row(&desk.text(), "[x] environment MODE restored"));
         desk.press("down");
         row(&mut desk, "space leave out").await;
         desk.press("space space space");
@@ -178,7 +178,13 @@ async fn a_healthy_service_is_offered_its_parts_unselected() {
     desk.press("v");
     row(&mut desk, "earlier (shown on the screen only)").await;
     assert!(!format!("{:?}", desk.state()).contains("-value"));
-    desk.press("esc space");
+    desk.press("esc");
+    row(&mut desk, "* restore all").await;
+    desk.press("*");
+    row(&mut desk, "[x] environment MODE restored").await;
+    desk.press("space");
+    row(&mut desk, "[ ] environment MODE stays").await;
+    desk.press("space");
     row(&mut desk, "[x] environment MODE restored").await;
     row(&mut desk, "up to date").await;
     desk.press("a");
@@ -200,11 +206,13 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     // A choice in a service that leaves the plan again must not block it.
     desk.press("A");
     row(&mut desk, "2 services").await;
+    row(&mut desk, "up to date").await;
     for down in ["g g down", "g g down down down down"] {
         desk.press(&format!("{down} space"));
     }
     desk.press("A");
-    row(&mut desk, "1 service ·").await;
+    row(&mut desk, "Roll back site_web").await;
+    row(&mut desk, "up to date").await;
     assert!(!desk.text().contains("no such part"));
 
     desk.press("esc R");
@@ -274,8 +282,9 @@ async fn the_phases_of_a_step_that_is_taken_back_fit_80_columns() {
     desk.press("d");
     row(&mut desk, "up to date").await;
     desk.press("w a");
-    row(&mut desk, "◐ converge").await;
+    row(&mut desk, "◐ starting").await;
     desk.press("R");
-    let is_whole = |line: &str| line.contains("rolling back:") && line.contains("◐ settle 00:0") && !line.contains('…');
+    let is_whole =
+        |line: &str| line.contains("rolling back:") && line.contains("◐ watching 00:0") && !line.contains('…');
     desk.wait("the last phase", 90, |text| text.lines().any(is_whole)).await;
 }

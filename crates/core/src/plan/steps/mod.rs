@@ -3,6 +3,7 @@
 
 pub mod image;
 pub mod node;
+pub mod remark;
 pub mod revision;
 pub mod scale;
 pub mod unknown;
@@ -43,7 +44,7 @@ pub struct Step {
     /// The side effects, one sentence each, the most important first.
     pub notes: Vec<String>,
     /// What is shown of them unasked. Remarks are not stored: a plan is always made again before it is reviewed.
-    pub remarks: Vec<super::Remark>,
+    pub remarks: Vec<remark::Remark>,
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     /// What the step does.

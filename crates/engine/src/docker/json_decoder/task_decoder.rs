@@ -161,8 +161,7 @@ impl<'a> TaskDecoder<'a> {
         let TaskTemplate { image, places, reserved, restart_limit, rest, parts } = template.clone();
         let status: TaskStatusJson<'a> = body.status.read().unwrap_or_default();
         let state = TaskState::from(clean(&status.state.text()));
-        let container: Option<ContainerStatusJson<'a>> =
-            state.is_over().then(|| status.container_status.read()).flatten();
+        let container: Option<ContainerStatusJson<'a>> = status.container_status.read();
         let created = body.created_at.time();
         Some(Task {
             id: body.id?,
@@ -179,7 +178,9 @@ impl<'a> TaskDecoder<'a> {
             message: self.shared(status.message),
             error: self.shared(status.err),
             container: container.as_ref().and_then(|it| it.id.text().get(..12).map(|id| clean(id).into())),
-            exit_code: container.filter(|it| !it.id.text().is_empty()).and_then(|it| it.exit_code.read()),
+            exit_code: container
+                .filter(|it| state.is_over() && !it.id.text().is_empty())
+                .and_then(|it| it.exit_code.read()),
             since: entered(&state, status.timestamp.time(), created, body.updated_at.time()),
             state,
             created,

@@ -260,8 +260,7 @@ fn is_shown(context: KeyContext, section: KeyContext, action: Action) -> bool {
             | Action::DetailsPane
             | Action::SortNext
             | Action::SortPrevious
-            | Action::MarkAll
-    );
+    ) || (action == Action::MarkAll && context != KeyContext::Plan);
     let motion = is_motion(action) && !matches!(action, Action::Back | Action::NextPane);
     ((own && (is_command(action) || matches!(action, Action::Back | Action::NextPane))) || always) && !noise && !motion
 }

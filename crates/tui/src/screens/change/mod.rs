@@ -699,7 +699,10 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         lines.push(format!("task     {} {} {} {}", clean(&task.id), clean(&task.node), task.state, clean(&task.error)));
     }
     lines.push(format!("by       {}", clean(&seen.progress.by)));
-    lines.extend(planned.into_iter().flat_map(|step| crate::widgets::unit_details::effects(step, model.now)));
+    if let Some(step) = planned {
+        lines.extend([String::new(), "As it was planned:".to_owned()]);
+        lines.extend(crate::widgets::unit_details::effects(step, model.now));
+    }
     let title = planned.map_or_else(|| format!("step {}", at + 1), |step| clean(&step.name));
     Some(TextDialog::new(title, lines))
 }

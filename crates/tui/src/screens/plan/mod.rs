@@ -334,6 +334,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::MoveUnitDown,
     Action::MoveUnitUp,
     Action::ToggleFold,
+    Action::MarkAll,
     Action::NextTrouble,
     Action::PreviousTrouble,
 ];
@@ -447,6 +448,7 @@ impl Screen for PlanState {
                 let Some(step) = self.step_with_values() else { return ActionOutcome::NotMine };
                 return ActionOutcome::Then(Intent::ShowValues { cluster: self.cluster, step: Box::new(step.clone()) });
             }
+            Action::MarkAll => self.each_mut(|plan| plan.take_all_parts(model)),
             Action::SavePlan => save(self, effects),
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
             Action::MoveUnitDown => self.move_unit(1),
@@ -473,6 +475,7 @@ impl Screen for PlanState {
             Action::Copy => "copy commands",
             Action::ToggleFold if self.chosen_part()?.1.is_taken => "leave out",
             Action::ToggleFold => "restore",
+            Action::MarkAll => "restore all",
             Action::WholeDeploy if self.options.rollback.whole_deploy => "failing only",
             Action::AllAtOnce if self.options.rollback.all_at_once => "own pace",
             Action::Via if self.is_delegated() => "direct",
@@ -495,6 +498,8 @@ impl Screen for PlanState {
         match (action, is_possible) {
             (Action::Apply | Action::Acknowledge, false) if is_idle() => FooterPlace::Hidden,
             (Action::ToggleFold, true) if self.chosen_part().is_some() => FooterPlace::Leading(DECISIONS),
+            (Action::MarkAll, true) => FooterPlace::Leading(&[Action::Apply, Action::Acknowledge, Action::ToggleFold]),
+            (Action::MarkAll, false) => FooterPlace::Hidden,
             // With one task to replace, it changes nothing.
             (Action::AllAtOnce, true) if !self.options.rollback.all_at_once && !self.each().any(replaces_several) => {
                 FooterPlace::Hidden

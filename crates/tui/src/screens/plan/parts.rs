@@ -10,6 +10,9 @@ use crate::model::clusters::ClusterState;
 use crate::model::unavailable::Unavailable;
 use crate::screens::plan::PlanState;
 
+/// The name by which a choice means every part.
+const ALL: &str = "all";
+
 /// Returns the name by which a choice means one part of one service.
 fn choice_name(step: &Step, part: &PlannedPart) -> String {
     format!("{}:{}", step.name, part.name())
@@ -60,6 +63,17 @@ impl PlanState {
         true
     }
 
+    /// Returns whether the plan leaves out a part that it could restore.
+    pub(super) fn offers_parts(&self) -> bool {
+        self.shown.plan.steps.iter().flat_map(Step::parts).any(|part| !part.is_taken && part.obstacle.is_none())
+    }
+
+    /// Takes every part, and plans again.
+    pub(super) fn take_all_parts(&mut self, model: &Model) {
+        self.options.rollback.parts = vec![PartChoice { name: ALL.to_owned(), is_taken: true }];
+        self.choose(&model.clusters[self.cluster], model.now);
+    }
+
     /// Plans with the operator's options. Choices of parts that the plan no longer has are dropped: they would be errors, and no
     /// row is left to take them back on.
     pub(super) fn draft(&mut self, one: &ClusterState, now: Time) -> PlanDraft {
@@ -67,7 +81,8 @@ impl PlanState {
         let has = |name: &str, step: &Step| step.parts().iter().any(|part| choice_name(step, part) == name);
         let choices = &mut self.options.rollback.parts;
         let before = choices.len();
-        choices.retain(|choice| !draft.wants.is_empty() || draft.plan.steps.iter().any(|step| has(&choice.name, step)));
+        let is_there = |name: &str| name == ALL || draft.plan.steps.iter().any(|step| has(name, step));
+        choices.retain(|choice| !draft.wants.is_empty() || is_there(&choice.name));
         if choices.len() == before { draft } else { plan(&self.goal, &self.options, &one.world, &one.facts, now) }
     }
 
@@ -95,6 +110,7 @@ pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result
         (Action::WholeDeploy, _) if !options.whole_deploy && !screen.each().any(names_others) => {
             "this plan leaves out no service of the same deploy".to_owned()
         }
+        (Action::MarkAll, _) if !screen.each().any(PlanState::offers_parts) => "no part is left out".to_owned(),
         (Action::AllAtOnce, _) if !options.all_at_once && !screen.each().any(|one| one.can_hurry(model)) => {
             "it is only for a rollback, and never for a database".to_owned()
         }

@@ -105,7 +105,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         {
             Err(Unavailable::NothingWrong)
         }
-        Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold => {
+        Action::WholeDeploy | Action::AllAtOnce | Action::Values | Action::ToggleFold | Action::MarkAll => {
             parts::check(model, screen, action)
         }
         Action::Via => check_via(model, screen),

@@ -51,7 +51,7 @@ const FEW: usize = 6;
 /// Draws a plan, or the plans of several groups below one another.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
-    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, is_short: false };
+    let page = PlanView { model, theme, screen, room, names: 0, actions: 0, is_short: false, is_alone: false };
     for (row, line) in page.heading().iter().enumerate() {
         draw(frame, area, row, line);
     }
@@ -124,15 +124,17 @@ impl PlanList {
         let roles = if steps().any(|step| step.role().is_some()) { ROLE } else { 0 };
         let names = name_cells(steps(), room.saturating_sub(8 + actions + roles));
         let is_short = steps().count() <= FEW;
-        let page = PlanView { model, theme, screen, room, names, actions, is_short };
+        let page = PlanView { model, theme, screen, room, names, actions, is_short, is_alone: !screen.has_others() };
         // Ten lines of 24.
         let fold = usize::from((model.size.height * 5 / 12).max(10).saturating_sub(area.y));
+        let warnings = severities(screen).flatten().filter(|severity| *severity != Severity::Info).count();
+        let lines_each = fold.saturating_sub(1) / warnings.saturating_sub(1).max(1);
         let rows = usize::from(area.height);
         let mut form =
             ListForm { order: if is_short { Order::StepsFirst } else { Order::WarningsFirst }, is_tight: false };
         let mut list = Self::of(&page, form);
-        while list.last_warning(screen).is_some_and(|start| start >= fold) && form.order != Order::Digest {
-            form.order = if form.order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest };
+        while list.last_warning(screen).is_some_and(|start| start >= fold) && !matches!(form.order, Order::Digest(_)) {
+            form.order = if form.order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest(lines_each) };
             list = Self::of(&page, form);
         }
         if list.lines.len() > rows && is_short && !screen.has_others() {
@@ -149,8 +151,8 @@ impl PlanList {
 
     fn of(page: &PlanView<'_>, form: ListForm) -> Self {
         let (screen, mut list) = (page.screen, Self::default());
-        if form.order == Order::Digest {
-            list.lines.extend(screen.each().flat_map(|plan| PlanView { screen: plan, ..*page }.digest()));
+        if let Order::Digest(most) = form.order {
+            list.lines.extend(screen.each().flat_map(|plan| PlanView { screen: plan, ..*page }.digest(most)));
             list.lines.push(Line::default());
         }
         for (nth, plan) in screen.each().enumerate() {
@@ -188,8 +190,8 @@ struct ListForm {
 enum Order {
     StepsFirst,
     WarningsFirst,
-    /// Below the steps, with the beginning of each above them.
-    Digest,
+    /// Below the steps, with so many lines of each above them.
+    Digest(usize),
 }
 
 /// Returns the severity of each item of the list; `None` for steps and their parts.
@@ -221,6 +223,8 @@ pub(super) struct PlanView<'a> {
     actions: usize,
     /// Set if few steps are listed.
     is_short: bool,
+    /// Set if the screen has no other plan.
+    is_alone: bool,
 }
 
 impl<'a> PlanView<'a> {
@@ -230,14 +234,15 @@ impl<'a> PlanView<'a> {
 
     /// Returns a finding without the subject that goes without saying here.
     fn shortened(&self, finding: &Finding) -> Finding {
-        let is_implied = !self.screen.has_others() && self.screen.shown.plan.implies_subject(finding);
+        let is_implied = self.is_alone && self.screen.shown.plan.implies_subject(finding);
         Finding { subject: if is_implied { String::new() } else { finding.subject.clone() }, ..finding.clone() }
     }
 
-    /// Builds one line for each warning and error.
-    fn digest(&self) -> Vec<Line<'static>> {
+    /// Builds at most so many lines for each warning and error.
+    fn digest(&self, most: usize) -> Vec<Line<'static>> {
         let all = self.screen.shown.plan.findings.iter().filter(|finding| finding.severity != Severity::Info);
-        all.map(|one| finding::beginning(&self.shortened(one), self.theme, self.room, ascii(self.model))).collect()
+        all.flat_map(|one| finding::beginning(&self.shortened(one), most, self.theme, self.room, ascii(self.model)))
+            .collect()
     }
 
     /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none.
@@ -249,7 +254,7 @@ impl<'a> PlanView<'a> {
             for (finding, item) in plan.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
                 if form.is_tight && finding.severity == Severity::Info {
-                    lines.push(finding::beginning(&finding, self.theme, self.room, ascii(self.model)));
+                    lines.extend(finding::beginning(&finding, 1, self.theme, self.room, ascii(self.model)));
                 } else {
                     lines.extend(finding::lines(&finding, self.theme, self.room, ascii(self.model)));
                 }
@@ -264,7 +269,7 @@ impl<'a> PlanView<'a> {
         let leads = |finding: &Finding| match form.order {
             Order::StepsFirst => is_about_all(finding),
             Order::WarningsFirst => finding.severity != Severity::Info,
-            Order::Digest => false,
+            Order::Digest(_) => false,
         };
         findings(&leads, lines);
         paragraph(lines);

@@ -13,7 +13,7 @@ use crate::scenario::{self, CHANGE, event, send};
 fn a_unit_in_work_is_awaited_and_the_outcome_is_named() {
     let mut state = scenario::working(120, 40);
     let left = LeftChanges::of(&state);
-    assert_eq!(left.awaited(&state), ["finishing the current unit of the change of storefront …"]);
+    assert_eq!(left.awaited(&state), ["finishing the current step of the change of storefront …"]);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Done, text: String::new() });
     assert_eq!(left.outcomes(&state), ["the change of storefront ended: done"]);
 }

@@ -57,7 +57,7 @@ fn a_unit_at_the_end_of_the_order_says_why_it_does_not_move() {
     let mut state = scenario::night(120, 40);
     state.fleet.cursor = Some(FleetRowId::Group(GroupKey::parse("stack/shop").unwrap()));
     press(&mut state, "d");
-    for (keys, expected) in [("g g shift-up", "it is the first unit already"), ("} } }", "it is the last unit already")]
+    for (keys, expected) in [("g g shift-up", "it is the first step already"), ("} } }", "it is the last step already")]
     {
         press(&mut state, keys);
         let said = state.model.notice.take().map(|notice| notice.text).unwrap_or_default();
@@ -90,7 +90,8 @@ fn a_plan_is_saved_with_all_that_it_was_made_from() {
     let effects = press(&mut state, "W");
     let [Effect::SavePlan { name, text }] = effects.as_slice() else { panic!("{effects:?}") };
     let saved = SavedPlan::read(text).unwrap();
-    assert_eq!((&saved.plan, &saved.options), (&shown(&state).shown.plan, &shown(&state).options));
+    let stored = |plan| serde_json::to_value(plan).unwrap();
+    assert_eq!((stored(&saved.plan), &saved.options), (stored(&shown(&state).shown.plan), &shown(&state).options));
     assert_eq!(*name, format!("storefront-{}", saved.plan.id));
     // A stale plan is not saved.
     let mut service = crate::fixture::bad_night(0).remove(0).service;

@@ -422,7 +422,7 @@ fn quitting_finishes_no_unit_while_the_change_waits_for_an_answer() {
         press(&mut state, "esc q");
         let text = lines_of(&state).join("\n");
         assert!(text.contains("Any manager can resume the change later."), "{text}");
-        assert_eq!(text.contains("finishes the current unit first"), finishes, "{text}");
+        assert_eq!(text.contains("finishes the current step first"), finishes, "{text}");
     }
 }
 
@@ -738,11 +738,12 @@ fn the_details_of_a_unit_follow_the_change() {
 #[test]
 fn what_was_planned_is_not_said_to_be_so_now() {
     let mut state = scenario::begun(120, 40);
-    let text = lines_of(&state).join("\n");
-    assert!(text.contains("EFFECT  as of the plan"), "{text}");
     scenario::at_work(&mut state, 1);
     let text = lines_of(&state).join("\n");
-    assert!(text.contains("EFFECT  as of the plan") && !text.contains("member     n1 on"), "{text}");
+    assert!(!text.contains("none was running") && !text.contains("instance   n1 on"), "{text}");
+    press(&mut state, "D");
+    let text = lines_of(&state).join("\n");
+    assert!(text.split_once("As it was planned:").is_some_and(|(_, rest)| rest.contains("none was running")), "{text}");
 }
 
 #[test]

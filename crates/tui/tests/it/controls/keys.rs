@@ -394,5 +394,5 @@ fn the_history_of_a_service_says_so_and_names_the_key_for_the_whole_cluster() {
     press(&mut state, "esc h");
     let shown = lines_of(&state);
     assert!(shown[0].contains("shop_web › changes"), "{shown:#?}");
-    assert!(shown[1].contains("of this service") && shown[1].contains("v shows the whole cluster"), "{shown:#?}");
+    assert!(shown[1].contains("of this service") && shown[1].contains("v all events"), "{shown:#?}");
 }

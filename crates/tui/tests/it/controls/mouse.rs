@@ -126,7 +126,8 @@ fn keys_in_the_footer_can_be_clicked() {
     let mut state = night(120);
     click(&mut state, "? keys");
     assert!(matches!(state.modal, Some(Dialog::Help(_))));
-    let top = |state: &State| if let Some(Dialog::Help(scroll)) = &state.modal { scroll.top } else { 0 };
+    let top = |state: &State| if let Some(Dialog::Detail(text)) = &state.modal { text.top } else { 0 };
+    state.modal = Some(Dialog::Detail(pinnace_tui::prompts::TextDialog::new(String::new(), vec![String::new(); 100])));
     send(&mut state, MouseInput::Wheel(true));
     assert_eq!(top(&state), 3);
     press(&mut state, "esc / w");

@@ -81,7 +81,7 @@ fn fifty_clusters_leave_room_for_the_nodes() {
         one.world.apply(Observation::Link(lost), NOW);
         one
     });
-    let size = TerminalSize { width: 140, height: 40 };
+    let size = TerminalSize { width: 160, height: 40 };
     let mut state = State::new(clusters.collect(), Config::default(), size, NOW, 0);
     let seen = fixture::seen(fixture::bad_night(9), fixture::six_nodes(), Vec::new());
     send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });

@@ -229,9 +229,8 @@ fn one_tag_is_pinned_in_all_clusters() {
         send(&mut state, Msg::QueryAnswered { cluster: id(name), learned });
     }
     let text = lines_of(&state).join("\n");
-    for name in CLUSTERS {
-        assert!(text.contains(&format!("in {name}: pins in force once the change is done")), "{text}");
-    }
+    assert_eq!(text.matches("update    web       1 → 2@").count(), CLUSTERS.len(), "{text}");
+    assert!(CLUSTERS.iter().all(|name| text.contains(&format!("shop stack in {name} ·"))), "{text}");
 }
 
 /// Makes a console whose clusters of these names report the same swarm id.

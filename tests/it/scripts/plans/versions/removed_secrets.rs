@@ -112,5 +112,8 @@ async fn the_console_asks_when_it_checks_and_again_after_another_rollback() {
     roll_back_without(&swarm, &[ConfigOrSecret::Secrets]).await;
     desk.wait("the stale plan", 60, |text| text.contains("is blocked now: its spec names the secret old")).await;
     desk.press("ctrl-r");
-    desk.wait("the finding", 60, |text| text.contains("secret-missing") && text.contains("--secret-rm old")).await;
+    desk.wait("the finding", 60, |text| {
+        text.contains("✖ its spec names the secret old") && text.contains("--secret-rm old")
+    })
+    .await;
 }

@@ -1,7 +1,7 @@
 //! The notes of a step, that is its effects besides the new image: restarts by node, downtime, the engine's
 //! reaction to a failure, credentials, update order, and what a later rollback would do.
 
-use crate::plan::Remark;
+use crate::plan::steps::remark::Remark;
 use std::time::Duration;
 
 use super::pace::{Pace, PaceChoice, PaceMeans};
@@ -43,9 +43,10 @@ impl Planner<'_> {
         } else if stops_all && !starts_first && end.is_none() && !service.mode.is_job() && !self.runs_none(service) {
             step.remarks.push(Remark::risk(DOWN));
         }
-        match image.pace.and_then(|pace| Some((pace.by, pace.note(&service.policy)?))) {
-            Some((PaceMeans::TemporaryPolicy, note)) => step.remark(Remark::fact(note)),
-            other => step.notes.extend(other.map(|(_, note)| note)),
+        let is_special = |pace: Pace| pace.by == PaceMeans::TemporaryPolicy || !service.policy.delay.is_zero();
+        match image.pace.and_then(|pace| pace.note(&service.policy)) {
+            Some(note) if image.pace.is_some_and(is_special) => step.remark(Remark::fact(note)),
+            note => step.notes.extend(note),
         }
         match end {
             Some(end) => step.remark(Remark::fact(end)),

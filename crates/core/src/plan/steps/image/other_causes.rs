@@ -86,7 +86,7 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
         all.iter().any(|one| same(&one.places.image, service.image()) && one.template.parts == earlier.template.parts)
     });
     let hint = match earlier {
-        Some(_) => "if this image needs the earlier state, take those parts too (`space`, `--with all`)",
+        Some(_) => "if this image needs the earlier state, take those parts too (`*`, `--with all`)",
         None => "make sure that this image works with it",
     };
     if came_later && !world.is_unsettled(service) {

@@ -123,7 +123,7 @@ impl Planner<'_> {
             let how = if self.options.rollback.image_only {
                 "`--with all` instead of `--image-only`"
             } else {
-                "`space` (`--with all`)"
+                "`*` (`--with all`)"
             };
             finding.hint = format!("{} changed: {how} takes that back", chosen.parts.describe(false));
         }

@@ -146,7 +146,7 @@ impl Planner<'_> {
         if parts.restore.is_some() && !is_known && !is_short_of_one {
             let message =
                 "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
-            let hint = "take every part to go back to what ran (`--with all`)";
+            let hint = "take every part to go back to what ran (`*`, `--with all`)";
             self.findings.push(about(service, Severity::Warning, Code::NewCombination, message.to_owned()).hint(hint));
         }
         let mounts: Vec<&str> =

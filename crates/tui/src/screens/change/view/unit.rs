@@ -118,7 +118,6 @@ impl ChangeView<'_> {
         if !steps.get(at).is_some_and(|step| step.ended.is_none() && !step.tasks.is_empty()) {
             unit_details::add_present_tasks(lines, self.model, self.screen.cluster, planned);
         }
-        unit_details::add_past(lines, self.model, (self.screen.cluster, plan), planned);
     }
 
     /// Adds the last log lines of the first task that failed.
@@ -213,8 +212,10 @@ impl ChangeView<'_> {
             match steps.iter().rev().find(|(known, ..)| *known == phase) {
                 None => pen.put(StyleRole::Dim, &format!("{} {}", self.sign("·", "."), phase.label())),
                 Some((_, from, Some(took))) if !(failed && step.ended.is_some_and(|end| end.since(*from) == *took)) => {
-                    pen.put(StyleRole::Text, self.sign("✓", "+")).put(StyleRole::Text, &format!(" {} ", phase.label()));
-                    pen.put(StyleRole::Dim, &short(*took))
+                    let took = if took.as_secs() == 0 { String::new() } else { format!(" {}", short(*took)) };
+                    pen.put(StyleRole::Ok, self.sign("✓", "+"))
+                        .put(StyleRole::Text, &format!(" {}", phase.label()))
+                        .put(StyleRole::Dim, &took)
                 }
                 Some((_, from, over)) => {
                     let (sign, role) = if failed {

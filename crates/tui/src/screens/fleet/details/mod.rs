@@ -287,6 +287,7 @@ fn add_spec(page: &mut DetailLines<'_>, model: &Model, service: &Service) {
         match line {
             ServiceSettingLine::Title(_) => {}
             ServiceSettingLine::Pair(_, value) if policy.is_empty() => policy.push(value),
+            ServiceSettingLine::Pair(..) if !service.policy.explicit => {}
             // No delay and no tolerated failures are the rule.
             ServiceSettingLine::Pair(_, value) if value.starts_with("0 ") => {}
             ServiceSettingLine::Pair(name, value) => policy.push(format!("{name} {value}")),

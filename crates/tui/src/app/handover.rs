@@ -1,0 +1,56 @@
+//! The handover in the console: it is shown and copied once the records of its changes are read.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use pinnace_core::handover::{self, Handover, Period};
+use pinnace_core::registry::FactQuery;
+use pinnace_core::time::Time;
+
+use super::{Dialog, State};
+use crate::clipboard::copy_named;
+use crate::model::clusters::ClusterId;
+use crate::msg::Effect;
+use crate::prompts::{Copyable, TextDialog};
+
+const TITLE: &str = "handover";
+/// The longest wait for records; a change without one is told by its summary.
+const PATIENCE: Duration = Duration::from_secs(3);
+
+/// A handover that was asked for.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Awaited {
+    cluster: ClusterId,
+    since: Time,
+}
+
+pub(super) fn open(state: &mut State) {
+    state.handover = Some(Awaited { cluster: state.selection().cluster, since: state.model.now });
+    state.set_dialog(Some(Dialog::Detail(TextDialog::new(TITLE.to_owned(), vec!["reading the journal …".to_owned()]))));
+}
+
+fn period(state: &State) -> Period {
+    Period::until(state.model.now, None, state.model.offset)
+}
+
+pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
+    let awaited = state.handover.filter(|awaited| awaited.cluster == cluster);
+    awaited.map(|_| handover::queries(&state.model.clusters[cluster].world, period(state))).unwrap_or_default()
+}
+
+/// Fills the window, unless it was closed meanwhile.
+pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
+    let is_open = matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.title == TITLE);
+    state.handover = state.handover.filter(|_| is_open);
+    let Some(Awaited { cluster, since }) = state.handover else { return };
+    if !queries(state, cluster).is_empty() && state.model.now.since(since) < PATIENCE {
+        return;
+    }
+    let one = &state.model.clusters[cluster];
+    let text = Handover::new(one.title(), &one.world, None, period(state)).markdown(state.model.offset);
+    let dialog = TextDialog::new(TITLE.to_owned(), text.lines().map(str::to_owned).collect());
+    let copy = Copyable { what: "the report".to_owned(), text };
+    copy_named(&mut state.model, &copy, effects);
+    state.handover = None;
+    state.set_dialog(Some(Dialog::Detail(TextDialog { copy: Some(copy), ..dialog })));
+}
