@@ -29,7 +29,9 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         plan.prelude(at).iter().for_each(|line| below(line));
         out.paragraph(BELOW, line);
         let rows = step.parts().iter().map(part).chain(step.forecast_lines().into_iter().map(forecast));
-        aligned(&rows.collect::<Vec<_>>()).iter().for_each(|line| out.paragraph(BELOW + 2, line));
+        for line in aligned(&rows.collect::<Vec<_>>()) {
+            out.paragraph(BELOW + 2, &line);
+        }
         let explains = is_verbose || plan.kind == PlanKind::Rollback || step.action == StepAction::None;
         if explains && !step.reasons.is_empty() {
             below(&step.reasons.join("; "));

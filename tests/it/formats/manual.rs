@@ -71,8 +71,8 @@ fn each_command_and_flag_of_the_manual_exists() {
             wrong.extend(flags(&piece).filter(|flag| !known.contains(flag)).map(|flag| format!("{page}: {flag}")));
         }
         for line in piece.split(['|', '&', ';']).filter_map(|line| line.trim().strip_prefix("pinnace ")) {
-            let named = commands.iter().filter(|(path, _)| format!("{line} ").starts_with(&format!("{path} ")));
-            let allowed = match named.last() {
+            let mut named = commands.iter().filter(|(path, _)| format!("{line} ").starts_with(&format!("{path} ")));
+            let allowed = match named.next_back() {
                 Some((_, help)) => options(help),
                 None if line.starts_with(|first: char| !first.is_ascii_lowercase()) => known.clone(),
                 None => BTreeSet::new(),

@@ -32,7 +32,7 @@ impl Episode<'_> {
             let TimelineEntry::Event(event) = part else { continue };
             match &event.what {
                 ExternalEventKind::Health { service_id, state, .. } => {
-                    is_well_now.extend([(service_id, is_well(state))])
+                    is_well_now.extend([(service_id, is_well(state))]);
                 }
                 ExternalEventKind::Node { .. } => is_back = true,
                 _ => deployed.extend(event.service().map(|service| service.id)),

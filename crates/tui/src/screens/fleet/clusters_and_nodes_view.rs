@@ -29,12 +29,9 @@ const NAME: usize = 23;
 /// Draws the left pane: clusters above, nodes below.
 pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetState, theme: &Theme) {
     let room = usize::from(area.width).saturating_sub(2);
-    let title = |frame: &mut Frame<'_>, at: usize, text: &str| {
-        draw(frame, area, at, &plain_line(theme, room, 1, StyleRole::TableHeader, text));
-    };
     let list = Rect { width: area.width.saturating_sub(2), ..area };
     edge(frame, Rect { x: area.right().saturating_sub(1), width: 1, ..area }, theme, ascii(model));
-    title(frame, 0, "CLUSTERS");
+    draw(frame, area, 0, &plain_line(theme, room, 1, StyleRole::TableHeader, "CLUSTERS"));
     let mut at = 1;
     // Many clusters leave half of the pane to the nodes.
     let count = model.clusters.count();
@@ -62,17 +59,22 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         }
         at += 1;
     }
-    at += 1;
+    nodes_below(frame, list, at + 1, (model, fleet), theme);
+}
+
+/// Draws the nodes in the left pane, from this line on.
+fn nodes_below(frame: &mut Frame<'_>, list: Rect, mut at: usize, (model, fleet): (&Model, &FleetState), theme: &Theme) {
+    let room = usize::from(list.width);
     let nodes = nodes(model, fleet);
     let order = match fleet.node_order {
         NodeOrder::Trouble => String::new(),
         order => format!(" by {order}"),
     };
     let marked = marks::count_of_nodes(model, fleet).map(|count| format!("  {}", count.text)).unwrap_or_default();
-    title(frame, at, &format!("NODES{order}{marked}"));
+    draw(frame, list, at, &plain_line(theme, room, 1, StyleRole::TableHeader, &format!("NODES{order}{marked}")));
     at += 1;
     let below = draw_spread(frame, list, at + nodes.len(), spread_note(model, fleet), theme);
-    let page = usize::from(area.height).saturating_sub(at + below);
+    let page = usize::from(list.height).saturating_sub(at + below);
     let top = if fleet.pane == FocusedPane::Nodes { (fleet.node + 1).saturating_sub(page) } else { 0 };
     for (index, node) in nodes.iter().enumerate().skip(top).take(page) {
         if index + 1 < nodes.len() && index + 1 == top + page {

@@ -115,7 +115,7 @@ impl TaskForecast {
     }
 
     /// Returns whether a successor has to run on another node before the drain is over.
-    pub fn has_to_move(&self) -> bool {
+    pub(crate) fn has_to_move(&self) -> bool {
         matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand) && !self.was_failing
     }
 }
