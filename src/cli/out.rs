@@ -137,18 +137,15 @@ impl Out {
         is_terminal.then(crossterm::terminal::size)?.ok().map(|(columns, _)| usize::from(columns)).filter(|it| *it > 0)
     }
 
-    /// Returns the width of a line of prose. Callers within the process lay their lines out themselves.
-    pub(super) fn room(&self) -> usize {
-        if matches!(self, Self::Standard) {
-            self.columns().map_or(PROSE, |columns| columns.min(PROSE))
-        } else {
-            usize::MAX
-        }
+    /// Prints a line that programs may search: only on a terminal is it broken, and continued with this indentation.
+    pub(super) fn entry(&self, indent: usize, text: &str) {
+        self.line(&broken(text, self.columns().unwrap_or(usize::MAX), indent));
     }
 
-    /// Prints a sentence, and indents the lines that continue it.
+    /// Prints a sentence of a plan, which people read in a CI log too. Callers within the process lay their lines out themselves.
     pub(super) fn paragraph(&self, indent: usize, text: &str) {
-        self.line(&broken(text, self.room(), indent));
+        let room = if matches!(self, Self::Standard) { self.columns().unwrap_or(PROSE).min(PROSE) } else { usize::MAX };
+        self.line(&broken(text, room, indent));
     }
 
     /// Returns whether the output may have colours.
@@ -169,19 +166,19 @@ impl Out {
 
     /// Prints findings in their order, each with its hint.
     pub fn findings(&self, findings: &[Finding]) {
-        for finding in findings {
-            self.paragraph(
+        self.findings_by(Self::entry, findings.iter());
+    }
+
+    /// Prints findings like [`Self::findings`], each sentence by `print`.
+    pub(super) fn findings_by<'a>(&self, print: fn(&Self, usize, &str), findings: impl Iterator<Item = &'a Finding>) {
+        for Finding { severity, code, subject, message, hint, .. } in findings {
+            print(
+                self,
                 2,
-                &format!(
-                    "{} {}: {}: {}",
-                    self.painted(finding.severity),
-                    clean(&finding.code),
-                    clean(&finding.subject),
-                    clean(&finding.message)
-                ),
+                &format!("{} {}: {}: {}", self.painted(*severity), clean(code), clean(subject), clean(message)),
             );
-            if !finding.hint.is_empty() {
-                self.paragraph(4, &format!("  hint: {}", clean(&finding.hint)));
+            if !hint.is_empty() {
+                print(self, 4, &format!("  hint: {}", clean(hint)));
             }
         }
     }

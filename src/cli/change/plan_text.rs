@@ -20,7 +20,7 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         out.line(&clean(&format!("plan {} · {}", plan.id, plan.group)));
     }
     let findings = |is_wanted: fn(&Finding) -> bool| {
-        out.findings(&plan.findings.iter().filter(|finding| is_wanted(finding)).cloned().collect::<Vec<_>>());
+        out.findings_by(Out::paragraph, plan.findings.iter().filter(|finding| is_wanted(finding)));
     };
     findings(Finding::leads);
     let rows: Vec<_> = plan.steps.iter().enumerate().map(|(at, step)| row(plan, at, step, is_verbose)).collect();

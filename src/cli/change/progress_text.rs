@@ -70,7 +70,7 @@ impl Printer<'_> {
 
     fn line(&mut self, at: Time, text: &str) {
         self.clear_bar();
-        self.out.paragraph(CLOCK, &format!("{}  {text}", at.clock(0)));
+        self.out.entry(CLOCK, &format!("{}  {text}", at.clock(0)));
     }
 
     fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
@@ -87,7 +87,7 @@ impl Printer<'_> {
             self.line(event.at, &text);
         }
         match &event.kind {
-            ChangeEventKind::Failed { hint, .. } => self.out.paragraph(CLOCK, &format!("{:CLOCK$}hint: {hint}", "")),
+            ChangeEventKind::Failed { hint, .. } => self.out.entry(CLOCK, &format!("{:CLOCK$}hint: {hint}", "")),
             ChangeEventKind::Asked { question: Question::Held { unit } } => {
                 progress.steps[*unit].comparison.iter().for_each(|comparison| compare(self.out, comparison));
             }

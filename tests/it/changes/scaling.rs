@@ -90,7 +90,7 @@ fn a_database_instance_stops_and_starts_and_never_has_two_tasks() {
     group.wait_until_up();
     let (service, before) = (&group.services[0], group.specs());
     let scale = |count: &str| lab.program(1).run(&["scale", &format!("{service}={count}"), "--ack", "--settle", "1"]);
-    assert!(scale("2").exit(1).out.contains("two database servers on one data directory destroy it"));
+    assert!(scale("2").exit(1).has("two database servers on one data directory destroy it"));
     scale("0").exit(0);
     assert!(group.tasks()[0].is_empty());
     scale("start").exit(0);

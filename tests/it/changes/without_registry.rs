@@ -115,7 +115,13 @@ fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
         crate::lab::Image::push(&format!("{path}:{tag}"), "sleep", &["--label", &format!("of={path}{tag}")])
     };
     let (first, second) = (image("1"), image("2"));
-    let group = Group::stack(&lab, &[("app", &lab.push("it/expired:0", "sleep", &[]).text)]);
+    // On one node: the automatic rollback needs its image cached, as the stored login is refused.
+    let group = Group::new(&lab, "stack", |name| {
+        let mut spec = crate::lab::part(name, "app", &lab.push("it/expired:0", "sleep", &[]).text, 1);
+        spec["TaskTemplate"]["Placement"] = serde_json::json!({ "Constraints": ["node.hostname==node-1"] });
+        vec![spec]
+    });
+    group.wait_until_up();
     let (program, service) = (lab.program(1), group.services[0].as_str());
     let var = |name: &str| std::env::var(name).unwrap();
     program.login(&lab.auth_registry, &var("PINNACE_LAB_AUTH_USER"), &var("PINNACE_LAB_AUTH_PASSWORD"));
@@ -129,7 +135,7 @@ fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
     docker(&lab, &format!("docker --config {} service update -d --with-registry-auth {service}", config.display()));
     apply(&second.text, &["--ack"]).exit(1);
     let said = apply(&second.text, &["--dry-run"]);
-    assert!(said.out.contains("warning stored-login") && said.out.contains("pinnace last sent some on 20"), "{said:?}");
+    assert!(said.has("warning stored-login") && said.has("pinnace last sent some on 20"), "{said:?}");
     let said = apply(&second.text, &["--ack", "--send-credentials"]).exit(0);
     assert!(!said.out.contains("stored-login"), "{said:?}");
 }

@@ -68,7 +68,8 @@ fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
         let command = beside(&lab, node);
         let (mut terminal, _folder) = Terminal::console_by(&command, &engine(&lab, node, client), (100, 30), "");
         let within = std::time::Duration::from_secs(10);
-        let has_reason = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ").contains(why);
+        let has_reason =
+            |text: &str| text.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ").contains(why);
         terminal.wait("the reason on the screen", within, has_reason);
         terminal.press("\u{3}");
         terminal.end(within);

@@ -192,6 +192,11 @@ impl Said {
         self
     }
 
+    /// Returns whether standard output has these words, wherever its lines were broken.
+    pub fn has(&self, words: &str) -> bool {
+        self.out.split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
+    }
+
     /// Parses standard output as JSON.
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.out)

@@ -171,7 +171,7 @@ fn back_by_verb(lab: &Lab, old: &Image) {
     let plan = lab.program(2).run(&["rollback", &group.name, "--dry-run", "--json"]).exit(0).json();
     assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 3 - tasks.len(), "stays": tasks.len() }), "{plan:#}");
     let said = lab.program(2).run(&["rollback", &group.name, "--settle", "2"]).exit(0);
-    assert!(said.out.contains(&format!("{} restarts, {} stay", 3 - tasks.len(), tasks.len())), "{}", said.out);
+    assert!(said.out.contains(&format!("to start, {} task", tasks.len())), "{}", said.out);
     is_back(lab, &group, &before, &tasks);
 }
 
@@ -186,7 +186,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.wait("the service alone", soon, |text| text.contains("1 shown"));
     terminal.press("ggG");
     terminal.press("R");
-    let stay = format!("{} stay", tasks.len());
+    let stay = format!("to start, {} task", tasks.len());
     terminal.wait("the plan back", soon, |text| text.contains("up to date") && text.contains(&stay));
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));

@@ -241,8 +241,7 @@ async fn a_registry_that_never_answers_holds_a_rollback_up_for_seconds_only() {
         .unwrap();
     let said = operator.run(&["rollback", "shop", "--ack"]).await.exit(3);
     assert!(
-        said.out.contains("! r.example:5000 cannot be reached")
-            && said.out.contains("did not answer in full within 5 s"),
+        said.out.contains("warning not-verified") && said.out.contains("did not answer in full within 5 s"),
         "{said:?}"
     );
     assert!(said.took < Duration::from_secs(7), "{said:?}");

@@ -29,8 +29,7 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
     desk.type_in("loops");
     desk.press("enter g g");
     let text = desk.text();
-    let hour =
-        text.split_once(" in the last hour").and_then(|(start, _)| start.rsplit(' ').next()?.parse::<u64>().ok());
+    let hour = text.split("at least ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok());
     assert!(hour.is_some_and(|count| count > 9), "{text}");
 
     let image = swarm.image("app:1").0;

@@ -100,7 +100,9 @@ async fn the_report_has_what_the_next_one_must_know() {
     desk.wait("the report", 10, |text| text.contains("## Still open")).await;
     let shown = desk.text();
     assert!(
-        ["## Still open", "clipboard: the report", "y copy the report"].iter().all(|text| shown.contains(text)),
+        ["## Still open", "characters sent to the terminal's clipboard", "y copy the report"]
+            .iter()
+            .all(|text| shown.contains(text)),
         "{shown}"
     );
 }

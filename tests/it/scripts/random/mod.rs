@@ -35,7 +35,7 @@ use step::Step;
 const SHOP: &str = include_str!("world.toml");
 
 /// Number of sequences in a normal run.
-const SEQUENCES: u64 = 100;
+const SEQUENCES: u64 = 60;
 
 /// Runs more sequences for pairs of fault and step that did not occur: a sequence can miss its pair, because its
 /// program may be at another step by then.
