@@ -108,7 +108,17 @@ impl Handover {
         };
         let mut entries = incident_timeline(world, only);
         entries.retain(|entry| entry.until() >= Some(period.since));
-        for episode in episodes(&entries).iter().rev() {
+        // Each service of a deploy gets its line: a reader cannot unfold anything.
+        let unfolded = episodes(&entries).into_iter().flat_map(|episode| match episode.entry {
+            TimelineEntry::Event(event) if event.service().is_some() => episode
+                .parts
+                .into_iter()
+                .chain([episode.entry])
+                .map(|entry| Episode { entry, parts: Vec::new() })
+                .collect(),
+            _ => vec![episode],
+        });
+        for episode in unfolded.collect::<Vec<_>>().iter().rev() {
             match episode.entry {
                 TimelineEntry::Gap(gap) => {
                     let from = gap.from.unwrap_or(period.since).max(period.since);

@@ -52,6 +52,11 @@ impl UnevenSpread {
         format!("{count} {}", plural(count, "service"))
     }
 
+    /// Returns the words beside the key that plans the redeploys.
+    pub fn offer(&self) -> String {
+        format!("spread {}", self.counted())
+    }
+
     pub fn describe(&self) -> String {
         let nodes: Vec<&String> = self.nodes.iter().collect();
         format!("tasks are unevenly spread: too few on {}", join_names(&nodes, 2))

@@ -1,5 +1,7 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
+use pinnace_core::plan::ChangeRecord;
+use pinnace_core::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
 use pinnace_core::databases::{DatabaseQuery, DatabaseReport, Effort};
@@ -35,6 +37,13 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
     let world = &model.clusters[cluster].world;
     let ends_hold = EndedHold::of(world, &group).is_some_and(|hold| !hold.is_all_of(world, &group, &scope));
     if let Some(change) = open_change(model, cluster, &group).filter(|_| !ends_hold) {
+        // There the key would take back what was done to other services.
+        let record = world.history(&group).unfinished().and_then(|entry| entry.record.as_ref());
+        let is_of_others =
+            |record: &ChangeRecord| !record.plan.active().any(|(_, step)| scope.names(&step.member, &step.name));
+        if matches!(scope, Scope::Service(_)) && record.is_some_and(|record| is_of_others(record)) {
+            return Err(Unavailable::OtherChange);
+        }
         return Ok(change);
     }
     if group.kind == GroupKind::Nodes {
@@ -153,6 +162,12 @@ pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
     }
     let (group, scope) = with_members(model, selection)?;
     Ok(Intent::plan(selection.cluster, Goal::Redeploy { group, scope, by: RedeployImage::Same }))
+}
+
+/// Plans the redeploy of what is unevenly spread over the nodes.
+pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resolution {
+    let uneven = uneven.ok_or_else(|| Unavailable::Obstacle("no service would be spread better by it".into()))?;
+    Ok(Intent::Plan(uneven.goals().map(|goal| (cluster, goal)).collect()))
 }
 
 /// Returns the query that asks the Patroni of the selected group.

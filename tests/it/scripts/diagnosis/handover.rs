@@ -106,3 +106,37 @@ async fn the_report_has_what_the_next_one_must_know() {
         "{shown}"
     );
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_end_of_an_activation_offers_to_spread_the_tasks() {
+    let swarm = shop();
+    let operator = swarm.at("node-1");
+    operator.run(&["node", "drain", "node-4", "--ack"]).await.exit(0);
+    let mut desk = Desk::open(&operator, (80, 24));
+    desk.wait("the fleet", 10, |text| text.contains("node-4 drained")).await;
+    desk.press("tab g g o enter");
+    desk.wait("the plan", 30, |text| text.contains("Activate node-4") && text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the offer", 60, |text| text.contains("unevenly spread") && text.contains("d spread 1 service")).await;
+    desk.press("d");
+    desk.wait("its plan", 30, |text| text.contains("Redeploy shop_web")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_rollback_key_does_not_lead_to_the_change_of_another_service() {
+    let swarm = shop();
+    let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
+    desk.wait("the fleet", 10, |text| text.contains("files")).await;
+    desk.press("/");
+    desk.type_in("shop_web");
+    desk.press("enter G d");
+    desk.wait("the plan", 30, |text| text.contains("a apply")).await;
+    desk.press("a");
+    desk.wait("the rollout", 30, |text| text.contains("◐ starting")).await;
+    desk.press("esc esc /");
+    desk.type_in("shop_files");
+    desk.press("enter G");
+    desk.pass(2000, |_| ()).await;
+    desk.press("R");
+    assert!(desk.text().contains("a change of other services in this group has to end first"), "{}", desk.text());
+}

@@ -2,6 +2,8 @@
 
 mod view;
 
+use pinnace_core::plan::NodeAction;
+use pinnace_core::spread::UnevenSpread;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -93,6 +95,13 @@ impl ChangeScreenState {
                 _ => false,
             };
         Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
+    }
+
+    /// Returns what is unevenly spread, once this change has made a node active.
+    fn uneven(&self, model: &Model) -> Option<UnevenSpread> {
+        let plan = shown(model, self).filter(ShownChange::has_ended)?.plan?;
+        let activates = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Activate));
+        activates.then(|| UnevenSpread::of(&model.clusters[self.cluster].world))?
     }
 
     /// Returns whether an order has a use of its own, if the change is unfinished and waits for one.
@@ -316,6 +325,9 @@ impl Screen for ChangeScreenState {
                 Unavailable::NothingWrong,
             ),
             Action::Details => seen().map(|_| Intent::Local(action)),
+            Action::Redeploy if self.group.kind == GroupKind::Nodes => {
+                commands::spread(self.cluster, self.uneven(model).as_ref())
+            }
             _ => resolve_common(model, selection, action),
         }
     }
@@ -352,6 +364,9 @@ impl Screen for ChangeScreenState {
     }
 
     fn label(&self, model: &Model, _: &Selection<'_>, action: Action) -> Option<String> {
+        if action == Action::Redeploy {
+            return Some(self.uneven(model)?.offer());
+        }
         let stage = || shown(model, self).and_then(|seen| seen.stage);
         let is_held = || shown(model, self).is_some_and(|seen| seen.progress.held().is_some());
         let label = match action {
@@ -375,6 +390,9 @@ impl Screen for ChangeScreenState {
     }
 
     fn footer_place(&self, model: &Model, action: Action, is_possible: bool) -> FooterPlace {
+        if action == Action::Redeploy {
+            return if self.uneven(model).is_some() { FooterPlace::Leading(&[]) } else { FooterPlace::Hidden };
+        }
         let plan = || shown(model, self).and_then(|seen| seen.plan);
         let is_shown = match action {
             // No file describes nodes.

@@ -261,13 +261,7 @@ impl Screen for FleetState {
 
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
-            Action::Redeploy if self.pane == FocusedPane::Nodes => {
-                let uneven = self
-                    .uneven
-                    .as_ref()
-                    .ok_or_else(|| Unavailable::Obstacle("no service would be spread better by it".into()))?;
-                Ok(Intent::Plan(uneven.goals().map(|goal| (model.active, goal)).collect()))
-            }
+            Action::Redeploy if self.pane == FocusedPane::Nodes => commands::spread(model.active, self.uneven.as_ref()),
             // Thousands can be marked, so their goals are made only when the key is pressed.
             _ if marked_actions::changes_services(action) && marked_actions::has_marks(model, self) => {
                 marked_actions::is_possible(model, self, action).map(|()| Intent::Local(action))
@@ -362,7 +356,7 @@ impl Screen for FleetState {
     fn label(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         let (is_on_nodes, has_marks) = (self.pane == FocusedPane::Nodes, marked_actions::has_marks(model, self));
         let label = match action {
-            Action::Redeploy if is_on_nodes => return Some(format!("spread {}", self.uneven.as_ref()?.counted())),
+            Action::Redeploy if is_on_nodes => return Some(self.uneven.as_ref()?.offer()),
             Action::Left if self.pane == FocusedPane::Services => "fold",
             Action::Right if self.pane == FocusedPane::Services => "unfold",
             Action::NextPane if self.pane == FocusedPane::Services => "nodes",

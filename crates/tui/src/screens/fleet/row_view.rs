@@ -40,7 +40,7 @@ const LEAD: usize = 7;
 
 const TASKS: usize = 7;
 /// The cells that a db node keeps for itself and its host, even if a tag is cut for that.
-const NODE_NAME: usize = 14;
+const NODE_NAME: usize = 13;
 
 /// The width of the table from which the state's word and the age are shown.
 const STATE_FROM: usize = 72;
@@ -52,12 +52,14 @@ struct Needs {
     name: usize,
     /// The cells of the names with their nodes.
     placed: usize,
+    /// The cells of the tags with their badges, and without.
     tag: usize,
+    bare_tag: usize,
 }
 
 impl Needs {
     fn of(model: &Model, fleet: &FleetState) -> Self {
-        let mut needs = Self { name: 8, placed: 8, tag: 0 };
+        let mut needs = Self { name: 8, placed: 8, tag: 0, bare_tag: 0 };
         for placed in super::cluster_lists::rows_on(model, fleet, fleet.top..fleet.top + super::page(model, fleet)) {
             match placed.row {
                 FleetRow::Service(row) => {
@@ -66,6 +68,7 @@ impl Needs {
                         row.marks.iter().find(|mark| !is_minor(**mark)).map_or(0, |mark| width(mark.label()) + 2);
                     needs.name = needs.name.max(width(&row.label) + 1);
                     needs.placed = needs.placed.max(width(&row.label) + host + 1);
+                    needs.bare_tag = needs.bare_tag.max(width(&short(&row.image)));
                     needs.tag = needs.tag.max(width(&short(&row.image)) + badge);
                 }
                 // The name of a group also has the cells of the states, and may give up its kind.
@@ -100,7 +103,11 @@ impl<'a> FleetColumns<'a> {
         let name = ((left + since.saturating_sub(5)) * fifths / 5).clamp(8, 36);
         // Each gives the other what it does not need itself.
         let (spare, least) = (left.saturating_sub(needs.tag), needs.name.max(needs.placed.min(NODE_NAME)));
-        let name = if spare >= least { name.max(least).max(needs.placed).min(spare) } else { name.min(least) };
+        let name = if spare >= least {
+            name.max(least).max(needs.placed).min(spare)
+        } else {
+            name.min(least).min(left.saturating_sub(needs.bare_tag).max(NODE_NAME))
+        };
         let image = left.saturating_sub(name).min(needs.tag.max(48));
         let services = LEAD + word + name;
         let tasks = Column::right("TASKS", TASKS, |row| (tasks_role(row), tasks(row)));

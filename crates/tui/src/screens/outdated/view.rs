@@ -8,7 +8,9 @@
 
 use pinnace_core::image::ImageRef;
 use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::{GroupKey, is_postgres, member_of};
 use pinnace_core::updates::{Level, Outdated};
+use pinnace_core::world::World;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -26,7 +28,8 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
     draw(frame, parts.summary, 0, &plain_line(theme, room, 1, StyleRole::Text, &screen.summary));
     let page = usize::from(parts.list.height);
     let top = screen.first_shown(page);
-    let shown: Vec<_> = screen.rows.iter().skip(top).take(page).map(|row| (row, cells(screen, row))).collect();
+    let shown: Vec<_> =
+        screen.rows.iter().skip(top).take(page).map(|row| (row, cells(model.world(), screen, row))).collect();
     let widths = widths(shown.iter().map(|(_, cells)| cells.as_slice()), room.saturating_sub(3));
     let line = |mark: &str, cells: &[(StyleRole, String)]| {
         let mut pen = LineBuilder::new(theme, room);
@@ -56,7 +59,15 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
     }
 }
 
-fn cells(screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRole, String)> {
+/// Returns the name of a service; that of a database's instance is its db node with its host, as in the fleet.
+fn name(world: &World, row: &Outdated) -> String {
+    let instance = world.services.get(&row.service).filter(|service| is_postgres(service));
+    let placed =
+        |service| format!("{} {} {}", GroupKey::of(service).name, member_of(service), world.hosts(service).join(","));
+    clean(instance.map_or_else(|| row.name.clone(), placed).trim_end())
+}
+
+fn cells(world: &World, screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRole, String)> {
     let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(false));
     let offers = Level::ALL.map(|level| {
         let Some(offer) = row.offer(level) else { return (StyleRole::Dim, String::new()) };
@@ -68,7 +79,7 @@ fn cells(screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRole, String)> {
         };
         (role, if is_chosen { format!("[{}]", clean(offer.word())) } else { format!(" {}", clean(offer.word())) })
     });
-    [(StyleRole::Text, clean(&row.name)), (StyleRole::Dim, clean(&runs))].into_iter().chain(offers).collect()
+    [(StyleRole::Text, name(world, row)), (StyleRole::Dim, clean(&runs))].into_iter().chain(offers).collect()
 }
 
 /// Gives each column what it needs, and takes from the widest until all fit.

@@ -322,7 +322,7 @@ impl Planner<'_> {
             0 => "no task waits for this node".to_owned(),
             _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),
         }];
-        notes.push("tasks that moved away stay where they are; the node list offers to spread them".to_owned());
+        notes.push("tasks that moved away stay where they are".to_owned());
         if node.state != NodeState::Ready {
             notes.push(format!("the node is {}: it takes tasks when it is ready", node.state));
         }

@@ -255,6 +255,9 @@ impl<'a> ChangeView<'a> {
             self.edited_since(*at, lines);
         }
         self.sentence(&self.down_on_active_nodes(), ("is still down", "are still down"), lines);
+        if let Some(uneven) = self.screen.uneven(self.model) {
+            self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
+        }
     }
 
     /// Returns the services without a running task that wait for a node which the change activated, or start on it. The

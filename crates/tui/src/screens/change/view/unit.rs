@@ -22,6 +22,8 @@ use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, StepView};
 use crate::wrap::{middle, right, width, wrapped};
 
+/// The height from which the details have room for the last changes of a service.
+const TALL: u16 = 45;
 /// The word for a step that no client watches.
 const IN_DOUBT: &str = "unknown";
 
@@ -117,6 +119,9 @@ impl ChangeView<'_> {
         let steps = &self.seen.progress.steps;
         if !steps.get(at).is_some_and(|step| step.ended.is_none() && !step.tasks.is_empty()) {
             unit_details::add_present_tasks(lines, self.model, self.screen.cluster, planned);
+        }
+        if self.model.size.height >= TALL {
+            unit_details::add_past(lines, self.model, (self.screen.cluster, plan), planned);
         }
     }
 
