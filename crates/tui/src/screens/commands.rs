@@ -41,7 +41,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         let record = world.history(&group).unfinished().and_then(|entry| entry.record.as_ref());
         let is_of_others =
             |record: &ChangeRecord| !record.plan.active().any(|(_, step)| scope.names(&step.member, &step.name));
-        if matches!(scope, Scope::Service(_)) && record.is_some_and(|record| is_of_others(record)) {
+        if matches!(scope, Scope::Service(_)) && record.is_some_and(is_of_others) {
             return Err(Unavailable::OtherChange);
         }
         return Ok(change);
