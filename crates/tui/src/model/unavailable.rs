@@ -144,10 +144,9 @@ impl Unavailable {
     pub(crate) fn remedies(&self) -> &'static [Action] {
         match self {
             Self::NoRollbackTarget | Self::AlreadyRolledBack(_) => &[Action::Candidates, Action::Pins],
-            Self::Gone => &[Action::History],
+            Self::Gone | Self::OtherChange => &[Action::History],
             Self::Asking | Self::ForeignChange => &[Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep],
             Self::Unfinished => &[Action::Open, Action::History],
-            Self::OtherChange => &[Action::History],
             Self::Ended => &[Action::Rollback],
             Self::Stale => &[Action::Refresh],
             Self::NoNode => &[Action::NextPane],
