@@ -38,7 +38,7 @@ pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<File
     image_lines(text)?.into_iter().map(image).collect()
 }
 
-/// Returns the queries that [`check`] needs and that are not answered.
+/// Returns the queries that [`check()`] needs and that are not answered.
 pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
     let all = images.iter().flat_map(|FileImage { image, .. }| {
         [Some(FactQuery::Image(image.text.clone())), facts.signature_query(image).map(FactQuery::Signature)]
