@@ -58,8 +58,8 @@ fn a_wrong_variable_is_undone_as_the_warning_says() {
     let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
     assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
     assert!(said.out.contains(&format!("`pinnace rollback {service}`")), "{}", said.out);
-    program.run(&["rollback", service, "--settle", "1"]).exit(0);
-    assert_eq!(state(&lab, &group), "rollback_completed", "the previous spec was the planned one");
+    let said = program.run(&["rollback", service, "--settle", "1", "--verbose"]).exit(0);
+    assert_eq!(state(&lab, &group), "rollback_completed", "the previous spec was the planned one:\n{}", said.out);
     group.wait_until_up();
     assert_eq!(lab.engine(1).image(service), new.pinned());
 }

@@ -81,17 +81,8 @@ fn is_over(line: &str) -> bool {
     line.contains("storefront") && line.contains("done")
 }
 
-fn there_and_back(size: (u16, u16)) {
-    let (terminal, _folder) = demo(size);
-    let mut reader = Reader::new(terminal);
-    let wrong = |text: &str| text.contains("1 of 28") && text.contains(", exit 1");
-    reader.terminal.wait("what is wrong, with its error", SOON, wrong);
-    reader.choose("roll back to");
-    reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
-    reader.choose("apply");
-    reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
-    reader.terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
-    // Rolling back the change from its history line brings the initial problem back.
+/// Undoes the change that has just ended, from its line in the history.
+fn undo_from_the_history(reader: &mut Reader) {
     reader.choose("history");
     // The journal is written a moment after the change has ended.
     reader.terminal.wait("the change, over", SOON, |text| text.lines().any(is_over));
@@ -101,6 +92,21 @@ fn there_and_back(size: (u16, u16)) {
         reader.terminal.press("j");
     }
     reader.choose("undo this change");
+}
+
+fn there_and_back(size: (u16, u16), undo: fn(&mut Reader)) {
+    let (terminal, _folder) = demo(size);
+    let mut reader = Reader::new(terminal);
+    let wrong = |text: &str| text.contains("1 of 28") && text.contains(", exit 1");
+    reader.terminal.wait("what is wrong, with its error", SOON, wrong);
+    reader.choose("roll back to");
+    reader.terminal.wait("the plan", SOON, |text| text.contains("up to date"));
+    reader.choose("apply");
+    reader.terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
+    reader.terminal.wait("all healthy", SOON, |text| text.contains("28 services healthy"));
+    // The footer is complete once the control plane has answered; a small one then has no room for the history.
+    reader.terminal.wait("the offer to make it last", SOON, |text| text.contains("V make it last"));
+    undo(&mut reader);
     reader.terminal.wait("the plan of the undoing", SOON, |text| text.contains("up to date"));
     let text = reader.terminal.text();
     assert!(text.contains("ebug-1"), "{text}");
@@ -116,12 +122,12 @@ fn there_and_back(size: (u16, u16)) {
 
 #[test]
 fn the_footer_alone_leads_to_fixed_and_back_on_a_large_screen() {
-    there_and_back((120, 40));
+    there_and_back((120, 40), undo_from_the_history);
 }
 
 #[test]
 fn the_footer_alone_leads_to_fixed_and_back_on_a_small_screen() {
-    there_and_back((80, 24));
+    there_and_back((80, 24), |reader| reader.choose("undo rollback"));
 }
 
 /// Window sizes during a drag, including some that are too small for any content.
