@@ -97,7 +97,8 @@ async fn the_report_has_what_the_next_one_must_know() {
     let mut desk = Desk::open(&operator, (120, 60));
     desk.wait("the journal", 30, |text| text.contains("held")).await;
     desk.press("H");
-    desk.wait("the report", 10, |text| text.contains("## Still open")).await;
+    // The notice has the length once the text is kept in a file.
+    desk.wait("the report, copied", 10, |text| text.contains("characters sent")).await;
     let shown = desk.text();
     assert!(
         ["## Still open", "characters sent to the terminal's clipboard", "y copy the report"]
