@@ -56,14 +56,6 @@ pub struct CommandError {
     pub hint: String,
 }
 
-impl std::fmt::Display for CommandError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for CommandError {}
-
 fn error(message: impl Into<String>, hint: &str) -> CommandError {
     CommandError { message: message.into(), hint: hint.to_owned() }
 }

@@ -4,10 +4,10 @@
 use serde_json::{Value, json};
 
 use crate::http::HttpRequest;
-use crate::world::World;
-use crate::world::control_plane::{Task, label, list, of_node, version_of};
+use crate::world::control_plane::{Task, label, of_node, version_of};
 use crate::world::model::Service;
 use crate::world::time::rfc3339;
+use crate::world::{World, list};
 
 type Answer = Result<Value, (u16, &'static str, String)>;
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::world::model::{Nanos, SECOND};
 use super::world::{ApiError, DelayedWrite, World, edit_service};
@@ -26,9 +25,7 @@ pub enum Fault {
         /// Seconds that are added to each, in simulated time; 0 ends the fault.
         seconds: f64,
     },
-    /// Loss of the manager quorum.
     QuorumLost,
-    /// The manager quorum is restored.
     QuorumBack,
     /// Writes hang and then fail with 500; reads work.
     WritesHang {
@@ -36,10 +33,8 @@ pub enum Fault {
         #[serde(default = "twenty")]
         seconds: f64,
         /// Seconds from the failure until the write is applied after all; `None`: never.
-        #[serde(default)]
         applied_after: Option<f64>,
         /// Number of writes affected; `None`: all.
-        #[serde(default)]
         count: Option<u32>,
     },
     /// Writes work again.
@@ -54,7 +49,6 @@ pub enum Fault {
     Registry {
         /// Name of the registry, `host[:port]`.
         host: String,
-        /// Kind of misbehaviour.
         how: Misbehaviour,
         /// Seconds that an answer takes, for `slow`; 0: two seconds.
         #[serde(default)]
@@ -83,14 +77,11 @@ pub enum Fault {
         /// Name or id of the service.
         service: String,
         /// The new image.
-        #[serde(default)]
         image: Option<String>,
         /// A label to set, `key=value`.
-        #[serde(default)]
         label: Option<String>,
         /// The number of updates to the service that pass first; the change is then made right before the next
         /// update. `None`: the change is made at once.
-        #[serde(default)]
         before_write: Option<u32>,
     },
     /// The engine is a worker.
@@ -163,7 +154,8 @@ pub struct WriteFault {
 /// The faults that are active now.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    gone: bool,
+    /// True while the daemon is down.
+    pub gone: bool,
     /// Substring of the paths whose answers stop in the middle; empty: none.
     pub stall: String,
     /// The time that is added to each answer.
@@ -190,11 +182,6 @@ pub fn nanos(seconds: f64) -> Nanos {
 }
 
 impl Faults {
-    /// Returns true while the daemon is down.
-    pub fn is_gone(&self) -> bool {
-        self.gone
-    }
-
     /// Counts the write that arrives now; returns how it fails, or `None` if it succeeds.
     pub fn write(&mut self) -> Option<WriteFault> {
         let writes = self.writes?;
@@ -293,26 +280,20 @@ fn apply(world: &mut World, faults: &mut Faults, fault: Fault) -> Result<(), Api
 
 fn registry(world: &mut World, faults: &mut Faults, host: String, how: Misbehaviour, seconds: f64) {
     world.unreachable.remove(&host);
-    let address = host.clone();
-    match how {
+    let why = match how {
         Misbehaviour::Fine => {
             faults.registries.remove(&host);
             return;
         }
-        Misbehaviour::Down => {
-            world.unreachable.insert(address.clone(), format!("dial tcp {address}: connect: connection refused"));
-        }
-        Misbehaviour::Limited => {
-            world.unreachable.insert(address, "toomanyrequests: too many requests".to_owned());
-        }
+        Misbehaviour::Down => Some(format!("dial tcp {host}: connect: connection refused")),
+        Misbehaviour::Limited => Some("toomanyrequests: too many requests".to_owned()),
         Misbehaviour::Broken | Misbehaviour::Cut => {
-            world.unreachable.insert(address, "received unexpected HTTP status: 500 Internal Server Error".to_owned());
+            Some("received unexpected HTTP status: 500 Internal Server Error".to_owned())
         }
-        Misbehaviour::Denied => {
-            world.unreachable.insert(address, "denied: requested access to the resource is denied".to_owned());
-        }
-        Misbehaviour::Slow | Misbehaviour::Hang => {}
-    }
+        Misbehaviour::Denied => Some("denied: requested access to the resource is denied".to_owned()),
+        Misbehaviour::Slow | Misbehaviour::Hang => None,
+    };
+    world.unreachable.extend(why.map(|why| (host.clone(), why)));
     let span = if seconds > 0.0 { nanos(seconds) } else { 2 * SECOND };
     faults.registries.insert(host, (how, span));
 }
@@ -327,7 +308,7 @@ pub(crate) fn set_node(world: &mut World, name: &str, to: &str) -> Result<(), Ap
             let node = world.find_node(name)?;
             let (version, id) = (node.index, node.id.to_string());
             let spec = serde_json::json!({ "Role": node.role, "Labels": node.labels, "Availability": to });
-            world.update_node(&id, version, &Value::clone(&spec))
+            world.update_node(&id, version, &spec)
         }
     }
 }

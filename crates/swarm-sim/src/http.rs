@@ -12,7 +12,6 @@ use hyper::body::Frame;
 use percent_encoding::percent_decode_str;
 use tokio::sync::mpsc;
 
-/// A response body.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
 /// A response; an error breaks the connection.
 pub type ResponseResult = io::Result<Response<Body>>;
@@ -98,7 +97,6 @@ pub fn stream() -> (mpsc::UnboundedSender<io::Result<Bytes>>, Body) {
     (send, StreamBody::new(frames).boxed_unsync())
 }
 
-/// Returns a response with the given status, content type and body.
 pub fn respond(status: u16, kind: &str, body: Body) -> Response<Body> {
     let mut response = Response::new(body);
     *response.status_mut() = StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

@@ -22,7 +22,7 @@ mod serve;
 mod synthetic;
 mod world;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
@@ -84,7 +84,7 @@ impl Sim {
 
     /// Advances the world to the current time and runs `act` on it and its faults.
     pub fn with_faults<T>(&self, act: impl FnOnce(&mut World, &mut Faults) -> T) -> T {
-        let mut state = self.lock();
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let now = self.clock.now();
         let TaskState { world, faults, awaited } = &mut *state;
         world.tick(now);
@@ -105,10 +105,6 @@ impl Sim {
     fn rest(&self) -> Option<Duration> {
         let next = self.with(|world| world.next());
         next.map(|next| self.clock.until(next))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, TaskState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns a receiver that is notified of every change of the world.

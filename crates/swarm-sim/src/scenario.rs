@@ -246,7 +246,7 @@ impl Scenario {
             Self::node(&mut world, node)?;
         }
         for network in &self.networks {
-            world.add_network(network, "overlay", false);
+            world.add_network(network, "overlay");
         }
         for registry in &self.registries {
             registry.found(&mut world)?;

@@ -1,6 +1,7 @@
 //! Listeners of the simulator: in memory, on a unix socket, on a TCP address.
 
 use std::io;
+use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -45,7 +46,7 @@ async fn connection(sim: Arc<Sim>, seat: ServerKind, io: Box<dyn Connection>) {
     let mut moved = sim.follow();
     let is_gone = {
         let (sim, engine) = (Arc::clone(&sim), matches!(seat, ServerKind::Engine(_)));
-        move || engine && sim.with_faults(|_, faults| faults.is_gone())
+        move || engine && sim.with_faults(|_, faults| faults.gone)
     };
     if is_gone() {
         return;
@@ -71,7 +72,7 @@ async fn connection(sim: Arc<Sim>, seat: ServerKind, io: Box<dyn Connection>) {
 /// # Errors
 /// `ConnectionRefused` if no server listens, `NotFound` if the registry's name does not resolve.
 pub fn connect(sim: &Arc<Sim>, seat: ServerKind) -> io::Result<DuplexStream> {
-    if matches!(seat, ServerKind::Engine(_)) && sim.with_faults(|_, faults| faults.is_gone()) {
+    if matches!(seat, ServerKind::Engine(_)) && sim.with_faults(|_, faults| faults.gone) {
         return Err(io::ErrorKind::ConnectionRefused.into());
     }
     if let ServerKind::Registry(Some(name)) = &seat {
@@ -87,9 +88,8 @@ pub fn connect(sim: &Arc<Sim>, seat: ServerKind) -> io::Result<DuplexStream> {
 /// # Errors
 /// Returns an error if the socket cannot be created.
 pub fn listen_unix(sim: Arc<Sim>, seat: ServerKind, path: &Path) -> io::Result<tokio::task::JoinHandle<()>> {
-    match std::fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        _ => {}
+    if std::fs::symlink_metadata(path).is_ok_and(|found| found.file_type().is_socket()) {
+        std::fs::remove_file(path)?;
     }
     let listener = UnixListener::bind(path)?;
     Ok(tokio::spawn(async move {

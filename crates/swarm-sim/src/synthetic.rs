@@ -6,7 +6,6 @@ use super::world::World;
 use super::world::images::Recipe;
 use super::world::model::{Nanos, SECOND};
 
-/// The size of a generated world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WorldSize {
     pub services: u64,

@@ -47,13 +47,8 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
         let own = match faults.registries.get(&named.host) {
             Some((Misbehaviour::Slow, span)) => *span,
             Some((Misbehaviour::Hang, _)) => PATIENCE,
-            _ if slow => {
-                if named.host == "docker.io" {
-                    20 * SECOND
-                } else {
-                    40 * SECOND
-                }
-            }
+            _ if slow && named.host == "docker.io" => 20 * SECOND,
+            _ if slow => 40 * SECOND,
             _ => 0,
         };
         if slow {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::Response;
 
+use super::EngineCall;
 use super::filters::Filters;
-use super::{EngineCall, error};
 use crate::Sim;
 use crate::http::{Body, respond, stream};
 use crate::world::model::Nanos;
@@ -53,17 +53,12 @@ fn wanted(filters: &Filters, event: &Event) -> bool {
 }
 
 /// Streams events until the client disconnects, the stream is cut by a fault, or `until` has passed.
-pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
-    let filters = match Filters::read(call, KNOWN) {
-        Ok(filters) => filters,
-        Err(refusal) => return error(&refusal),
-    };
+pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Result<Response<Body>, ApiError> {
+    let filters = Filters::read(call, KNOWN)?;
     let (since, until) = (moment(call.asked.value("since")), moment(call.asked.value("until")));
     if !call.asked.value("since").is_empty() && since.is_none() {
-        return error(&ApiError::new(
-            400,
-            format!("strconv.ParseInt: parsing {:?}: invalid syntax", call.asked.value("since")),
-        ));
+        let why = format!("strconv.ParseInt: parsing {:?}: invalid syntax", call.asked.value("since"));
+        return Err(ApiError::new(400, why));
     }
     let (send, body) = stream();
     let mut moved = sim.follow();
@@ -108,5 +103,5 @@ pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
         52 => "application/x-ndjson",
         _ => "application/jsonl",
     };
-    respond(200, kind, body)
+    Ok(respond(200, kind, body))
 }

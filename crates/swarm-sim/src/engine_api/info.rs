@@ -165,7 +165,6 @@ pub(super) fn networks(world: &World) -> String {
 }
 
 pub(super) fn network(world: &World, name: &str) -> HandlerResult {
-    let found = world.networks().find(|network| network.name == name || network.id.as_ref() == name);
     let missing = || ApiError::new(404, format!("network {name} not found"));
-    Ok((200, network_value(found.ok_or_else(missing)?).to_string()))
+    Ok((200, network_value(world.find_network(name).ok_or_else(missing)?).to_string()))
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::Response;
 
-use super::{EngineCall, error};
+use super::EngineCall;
 use crate::Sim;
 use crate::http::{Body, respond, stream};
 use crate::world::model::{Id, Nanos, NodeState, SECOND, Task};
@@ -74,7 +74,7 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
     let mut frames = Vec::new();
     let tasks: Vec<&Task> = match task {
         Some(id) => world.find_task(id).into_iter().collect(),
-        None => world.logged_tasks(service),
+        None => world.tasks().filter(|task| task.service.as_ref() == service).collect(),
     };
     for task in tasks {
         let node = task.node.as_ref().and_then(|node| world.find_node(node).ok());
@@ -118,11 +118,11 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
 /// Reads seconds with a fraction, as `since` has them.
 fn seconds(text: &str) -> Nanos {
     let (whole, part) = text.split_once('.').unwrap_or((text, ""));
-    let part = format!("{part:0<9}");
-    whole.parse::<Nanos>().unwrap_or(0) * SECOND + part[..9].parse::<Nanos>().unwrap_or(0)
+    let part = format!("{part:0<9.9}");
+    whole.parse::<Nanos>().unwrap_or(0) * SECOND + part.parse::<Nanos>().unwrap_or(0)
 }
 
-pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Response<Body> {
+pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Result<Response<Body>, ApiError> {
     let asked = &call.asked;
     let wish = LogsQuery {
         streams: [asked.flag("stdout"), asked.flag("stderr")],
@@ -133,19 +133,15 @@ pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Response<Bo
         since: seconds(asked.value("since")),
     };
     if wish.streams == [false; 2] {
-        return error(&ApiError::new(500, "Bad parameters: you must choose at least one stream"));
+        return Err(ApiError::new(500, "Bad parameters: you must choose at least one stream"));
     }
-    let found = sim.with(|world| {
+    let (service, task) = sim.with(|world| {
         if what == "services" {
             world.find_service(call.subject()).map(|service| (service.id.to_string(), None))
         } else {
             world.find_task(call.subject()).map(|task| (task.service.to_string(), Some(task.id.to_string())))
         }
-    });
-    let (service, task) = match found {
-        Ok(found) => found,
-        Err(refusal) => return error(&refusal),
-    };
+    })?;
     let (send, body) = stream();
     let held = Arc::downgrade(sim);
     tokio::spawn(async move {
@@ -173,5 +169,5 @@ pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Response<Bo
     } else {
         "application/vnd.docker.raw-stream"
     };
-    respond(200, kind, body)
+    Ok(respond(200, kind, body))
 }

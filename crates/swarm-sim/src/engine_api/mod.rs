@@ -14,8 +14,8 @@ mod tasks;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use http::Response;
 use http::header::HeaderValue;
-use http::{Method, Response};
 use serde_json::{Value, json};
 
 use super::Sim;
@@ -115,7 +115,7 @@ pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: Http
         (!faults.stall.is_empty() && call.asked.path.contains(&faults.stall), faults.answer_delay)
     });
     tokio::time::sleep(sim.span(delay)).await;
-    let response = route(&sim, call).await;
+    let response = route(&sim, call).await.unwrap_or_else(|refusal| error(&refusal));
     let response = finish(response, &engine, now);
     if stalls { Ok(stalled(response).await) } else { Ok(response) }
 }
@@ -179,48 +179,40 @@ fn control(sim: &Sim, asked: &HttpRequest) -> Response<Body> {
     told(done.map(|()| (200, "{}".to_owned())))
 }
 
-async fn route(sim: &Arc<Sim>, call: EngineCall) -> Response<Body> {
+async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiError> {
     let parts: Vec<&str> = call.asked.parts.iter().map(String::as_str).collect();
-    let method = call.asked.method.clone();
-    match (&method, parts.as_slice()) {
-        (&Method::GET | &Method::HEAD, ["_ping"]) => return info::ping(sim, &call),
-        (&Method::GET, ["version"]) => return told(Ok((200, sim.with(|world| info::version(world))))),
-        (&Method::GET, ["info"]) => {
-            return told(Ok((200, sim.with_faults(|world, faults| info::info(world, faults, &call)))));
+    Ok(match (call.asked.method.as_str(), parts.as_slice()) {
+        ("GET" | "HEAD", ["_ping"]) => info::ping(sim, &call),
+        ("GET", ["version"]) => told(Ok((200, sim.with(|world| info::version(world))))),
+        ("GET", ["info"]) => told(Ok((200, sim.with_faults(|world, faults| info::info(world, faults, &call))))),
+        ("GET", ["events"]) => events::follow(sim, &call)?,
+        ("POST", ["auth"]) => told(sim.with(|world| distribution::login(world, &call))),
+        ("GET", ["distribution", .., "json"]) => distribution::look(sim, &call).await,
+        ("GET", ["containers", "json"]) => told(Ok((200, sim.with(|world| info::containers(world, &call))))),
+        ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
+        ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),
+        ("GET", ["networks"]) => told(Ok((200, sim.with(|world| info::networks(world))))),
+        ("GET", ["networks", name]) => told(sim.with(|world| info::network(world, name))),
+        _ => route_to_manager(sim, &call, &parts).await?,
+    })
+}
+
+async fn route_to_manager(sim: &Arc<Sim>, call: &EngineCall, parts: &[&str]) -> Result<Response<Body>, ApiError> {
+    manager(sim, call)?;
+    match (call.asked.method.as_str(), parts) {
+        ("GET", [what @ ("services" | "tasks"), _, "logs"]) => logs::logs(sim, call, what),
+        ("GET", _) => Ok(told(sim.with(|world| read(world, call, parts)))),
+        (_, ["services" | "configs" | "secrets" | "nodes", ..]) => {
+            hang(sim, call, parts).await?;
+            Ok(told(sim.with_faults(|world, faults| {
+                if let ["services", name, "update"] = parts {
+                    faults.meddle(world, name);
+                }
+                write(world, call, parts)
+            })))
         }
-        (&Method::GET, ["events"]) => return events::follow(sim, &call),
-        (&Method::POST, ["auth"]) => return told(sim.with(|world| distribution::login(world, &call))),
-        (&Method::GET, ["distribution", .., "json"]) => return distribution::look(sim, &call).await,
-        (&Method::GET, ["containers", "json"]) => {
-            return told(Ok((200, sim.with(|world| info::containers(world, &call)))));
-        }
-        (&Method::POST, ["containers", _, "exec"]) => return sim.with(|world| beside::create_exec(world, &call)),
-        (&Method::POST, ["exec", _, "start"]) => return sim.with(|world| beside::start_exec(world, &call)),
-        (&Method::GET, ["networks"]) => return told(Ok((200, sim.with(|world| info::networks(world))))),
-        (&Method::GET, ["networks", name]) => return told(sim.with(|world| info::network(world, name))),
-        _ => {}
+        _ => Err(ApiError::new(404, "page not found")),
     }
-    if let Err(refusal) = manager(sim, &call) {
-        return error(&refusal);
-    }
-    if method == Method::GET {
-        if let [what @ ("services" | "tasks"), _, "logs"] = parts.as_slice() {
-            return logs::logs(sim, &call, what);
-        }
-        return told(sim.with(|world| read(world, &call, &parts)));
-    }
-    if ["services", "configs", "secrets", "nodes"].contains(parts.first().unwrap_or(&"")) {
-        if let Err(refusal) = hang(sim, &call, &parts).await {
-            return error(&refusal);
-        }
-        return told(sim.with_faults(|world, faults| {
-            if let ["services", name, "update"] = parts.as_slice() {
-                faults.meddle(world, name);
-            }
-            write(world, &call, &parts)
-        }));
-    }
-    error(&ApiError::new(404, "page not found"))
 }
 
 /// Checks that this engine is a manager of a swarm with a quorum; returns the engine's error if not.

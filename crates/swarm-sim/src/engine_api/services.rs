@@ -62,8 +62,7 @@ pub(super) fn create(world: &mut World, call: &EngineCall) -> HandlerResult {
 
 pub(super) fn update(world: &mut World, call: &EngineCall, name: &str) -> HandlerResult {
     // Go decodes the body before it checks anything else.
-    let decoded = call.json()?;
-    drop(decoded);
+    call.json()?;
     let version = call.version("service")?;
     let mut spec = spec(call)?;
     world.find_service(name)?;

@@ -17,11 +17,8 @@ pub(super) fn list(world: &World, call: &EngineCall) -> HandlerResult {
     for name in filters.of("node") {
         nodes.push(Id::clone(&super::nodes::find(world, call, name)?.id));
     }
-    for word in filters.of("desired-state") {
-        if TaskState::of(word).is_none() {
-            let word = format!("Invalid desired-state filter: '{word}'");
-            return Err(ApiError::new(500, word));
-        }
+    if let Some(word) = filters.of("desired-state").iter().find(|word| TaskState::of(word).is_none()) {
+        return Err(ApiError::new(500, format!("Invalid desired-state filter: '{word}'")));
     }
     let fits = |task: &&Task| {
         let service = world.find_service(&task.service).ok();
@@ -32,7 +29,7 @@ pub(super) fn list(world: &World, call: &EngineCall) -> HandlerResult {
             && filters.any("desired-state", |word| TaskState::of(word) == Some(task.desired))
             && filters.any("name", |wanted| name().starts_with(wanted))
             && filters.any("_up-to-date", |wanted| (wanted == "true") == world.is_up_to_date(task))
-            && (filters.of("label").is_empty() || filters.labels("label", label))
+            && filters.labels("label", label)
     };
     let json = |task: &Task| world.task_json(task, call.minor);
     if services.is_empty() {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::super::http::{Body, HttpRequest, full_body, respond};
 use super::super::world::images::{
-    DOCKER_LIST, DOCKER_MANIFEST, Manifest, OCI_INDEX, OCI_MANIFEST, RateLimit, Registry, digest as digest_of,
+    DOCKER_LIST, DOCKER_MANIFEST, Manifest, OCI_INDEX, OCI_MANIFEST, Registry, digest as digest_of,
 };
 use super::super::world::model::Nanos;
 use super::{error, header};
@@ -38,7 +38,7 @@ pub(super) fn manifest(
     } else {
         found(registry, name, at, asked)
     };
-    if let Some((limit, left)) = registry.allowance.as_ref().map(|allowance| RateLimit::told(allowance, now)) {
+    if let Some((limit, left)) = registry.allowance.as_ref().map(|allowance| allowance.told(now)) {
         header(&mut response, "ratelimit-limit", &limit);
         header(&mut response, "ratelimit-remaining", &left);
     }

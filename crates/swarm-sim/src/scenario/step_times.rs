@@ -31,7 +31,6 @@ impl MomentText {
 pub(super) enum StepTime<'a> {
     /// First, ahead of all services.
     First,
-    /// The given time.
     At(&'a MomentText),
     /// The start, after the world has settled.
     Start,

@@ -6,7 +6,6 @@ use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use serde::de::{Deserialize as _, DeserializeOwned, Deserializer, Error as _};
 use serde_json::{Map, Value};
 
-/// Reads a table.
 pub(super) fn typed<T: DeserializeOwned>(table: Map<String, Value>) -> Result<T, String> {
     let place = RefCell::default();
     let members = MapDeserializer::<_, serde_json::Error>::new(noted(table, &place));

@@ -2,7 +2,6 @@
 
 use super::images::Behaviour;
 use super::model::{Container, Id, MILLI, Nanos, NodeState, SECOND, Task, TaskState};
-use super::pull::PullResult;
 use super::{Timer, World};
 
 /// The time from the stop order until a container that obeys at once is reported as stopped.
@@ -92,31 +91,22 @@ impl World {
 
     fn prepared(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
-        let missing = task
-            .spec
-            .container("Mounts")
-            .and_then(serde_json::Value::as_array)
-            .into_iter()
-            .flatten()
-            .filter(|mount| mount.get("Type").and_then(serde_json::Value::as_str) == Some("bind"))
-            .filter_map(|mount| mount.get("Source").and_then(serde_json::Value::as_str))
-            .find(|source| source.starts_with("/nosuch"))
-            .map(str::to_owned);
+        let binds = task.spec.container_list("Mounts").iter().filter(|mount| mount["Type"] == "bind");
+        let mut sources = binds.filter_map(|mount| mount["Source"].as_str());
+        let missing = sources.find(|source| source.starts_with("/nosuch")).map(str::to_owned);
         let rejected = match (self.pull(id), missing) {
-            (PullResult::Has(_), None) if self.interrupted_starts > 0 => {
+            (Ok(_), None) if self.interrupted_starts > 0 => {
                 self.interrupted_starts -= 1;
                 Some("failed to read config content: Canceled: context canceled".to_owned())
             }
-            (PullResult::Not(error), _) => Some(error),
-            (PullResult::Has(_), Some(source)) => {
+            (Err(error), _) => Some(error),
+            (Ok(_), Some(source)) => {
                 Some(format!("invalid mount config for type \"bind\": bind source path does not exist: {source}"))
             }
-            (PullResult::Has(digest), None)
-                if self.tasks.get(id).is_some_and(|task| self.has_no_command(task, &digest)) =>
-            {
+            (Ok(digest), None) if self.tasks.get(id).is_some_and(|task| self.has_no_command(task, &digest)) => {
                 Some(if self.engine.minor < 44 { "No command specified" } else { "no command specified" }.to_owned())
             }
-            (PullResult::Has(digest), None) => {
+            (Ok(digest), None) => {
                 let container = Container { id: self.dice.container(), pid: 0, exit: 0 };
                 if let Some(task) = self.tasks.get_mut(id) {
                     task.runs = Some(digest);

@@ -47,7 +47,6 @@ impl World {
         }
     }
 
-    /// Returns all configs or secrets.
     pub fn configs(&self, store: ConfigOrSecret) -> impl Iterator<Item = &Config> {
         self.store(store).values()
     }
@@ -61,7 +60,6 @@ impl World {
         all.get(name).or_else(named).or_else(begins).ok_or_else(missing)
     }
 
-    /// Creates a config or secret.
     pub fn create_config(&mut self, store: ConfigOrSecret, spec: &Value) -> Result<Id, ApiError> {
         let (word, text) = (store.word(), |key: &str| spec.get(key).and_then(Value::as_str).unwrap_or_default());
         let name = text("Name").to_owned();
@@ -127,16 +125,11 @@ impl World {
         let config = self.find_config(store, name)?;
         let (id, name) = (Id::clone(&config.id), config.name.clone());
         let word = store.word();
-        let key = if store == ConfigOrSecret::Configs { ("Configs", "ConfigID") } else { ("Secrets", "SecretID") };
-        let used: Vec<&str> = self
-            .services
-            .values()
-            .filter(|service| {
-                let uses = service.spec.container(key.0).and_then(Value::as_array).into_iter().flatten();
-                uses.into_iter().any(|item| item.get(key.1).and_then(Value::as_str) == Some(id.as_ref()))
-            })
-            .map(|service| service.spec.name.as_str())
-            .collect();
+        let (list, key) =
+            if store == ConfigOrSecret::Configs { ("Configs", "ConfigID") } else { ("Secrets", "SecretID") };
+        let specs = self.services.values().map(|service| &service.spec);
+        let users = specs.filter(|spec| spec.container_list(list).iter().any(|item| item[key] == *id));
+        let used: Vec<&str> = users.map(|spec| spec.name.as_str()).collect();
         if !used.is_empty() {
             let many = if used.len() == 1 { "service" } else { "services" };
             let why = format!("{word} '{name}' is in use by the following {many}: {}", used.join(", "));
@@ -148,16 +141,19 @@ impl World {
         Ok(())
     }
 
-    /// Returns all networks.
     pub fn networks(&self) -> impl Iterator<Item = &Network> {
         self.networks.values()
     }
 
-    /// Creates a network.
-    pub fn add_network(&mut self, name: &str, driver: &str, predefined: bool) -> Id {
+    /// Finds a network by name or id.
+    pub fn find_network(&self, name: &str) -> Option<&Network> {
+        self.networks().find(|network| network.name == name || network.id.as_ref() == name)
+    }
+
+    pub fn add_network(&mut self, name: &str, driver: &str) -> Id {
         let id = self.dice.id();
         let (name, driver) = (name.to_owned(), driver.to_owned());
-        let network = Network { id: Id::clone(&id), name, driver, predefined, created: self.now };
+        let network = Network { id: Id::clone(&id), name, driver, created: self.now };
         self.networks.insert(Id::clone(&id), network);
         self.bump();
         id

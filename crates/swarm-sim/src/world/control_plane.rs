@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::model::{Nanos, SECOND, Service, TaskState};
-use super::{ServiceUpdate, Timer, World};
+use super::{ServiceUpdate, Timer, World, list};
 
 /// The time that a service has to come up.
 const PATIENCE: Nanos = 300 * SECOND;
@@ -60,10 +60,6 @@ pub fn label<'a>(service: &'a Service, key: &str) -> Option<&'a str> {
 pub fn version_of(image: &str) -> Option<&str> {
     let tag = image.split('@').next()?.rsplit_once(':')?.1;
     Some(tag.split_once("-spock")?.0)
-}
-
-pub fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Returns the pin and the version of a db node. Its own options replace the database's entirely.

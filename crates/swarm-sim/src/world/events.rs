@@ -9,7 +9,6 @@ use super::model::{Id, Nanos, SECOND};
 /// Number of events kept.
 const KEPT: usize = 256;
 
-/// An event of the swarm.
 #[derive(Clone, Debug)]
 pub struct Event {
     /// Sequence number; events are sent in this order.
@@ -19,7 +18,6 @@ pub struct Event {
     pub kind: &'static str,
     /// Action: `create`, `update` or `remove`.
     pub action: &'static str,
-    /// Id of the object.
     pub id: Id,
     /// Attributes of the actor, as in the Engine API.
     pub attributes: BTreeMap<&'static str, String>,

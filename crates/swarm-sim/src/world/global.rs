@@ -22,19 +22,13 @@ impl World {
                 None => missing.push(slot),
             }
         }
-        let misplaced: Vec<Id> = counted
-            .iter()
-            .filter(|(slot, _)| match slot {
-                TaskSlot::On(node) => self
-                    .nodes
-                    .get(node)
-                    .is_none_or(|node| !Self::meets(node, &spec.constraints) || (node.availability == "drain")),
-                TaskSlot::Nth(_) => true,
-            })
-            .flat_map(|(_, tasks)| tasks.iter().cloned())
-            .collect();
-        for task in misplaced {
-            self.set_desired(&task, TaskState::Shutdown);
+        for (slot, tasks) in &counted {
+            let node = if let TaskSlot::On(node) = slot { self.nodes.get(node) } else { None };
+            if node.is_none_or(|node| !Self::meets(node, &spec.constraints) || node.availability == "drain") {
+                for task in tasks {
+                    self.set_desired(task, TaskState::Shutdown);
+                }
+            }
         }
         self.roll_out(id, slots);
         for slot in missing {

@@ -5,11 +5,10 @@ use std::fmt::Write as _;
 use super::model::Id;
 
 /// A small random number generator (`SplitMix64`).
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Rng(u64);
 
 impl Rng {
-    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         Self(seed)
     }
@@ -27,15 +26,13 @@ impl Rng {
     pub fn id(&mut self) -> Id {
         const DIGITS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
         let mut text = String::with_capacity(25);
-        let (mut rest, mut left) = (self.roll(), 12);
-        for _ in 0..25 {
-            if left == 0 {
-                (rest, left) = (self.roll(), 12);
+        // One number has twelve digits.
+        for count in [12, 12, 1] {
+            let mut rest = self.roll();
+            for _ in 0..count {
+                text.push(char::from(DIGITS[usize::try_from(rest % 36).unwrap_or(0)]));
+                rest /= 36;
             }
-            let digit = usize::try_from(rest % 36).unwrap_or(0);
-            text.push(char::from(DIGITS[digit]));
-            rest /= 36;
-            left -= 1;
         }
         text.into()
     }

@@ -7,17 +7,9 @@ impl World {
     /// Returns the job's current iteration, after marking the live tasks of older ones for removal.
     fn run_of(&mut self, id: &Id) -> Option<u64> {
         let iteration = self.services.get(id)?.job?.iteration;
-        let old: Vec<Id> = self
-            .slots
-            .get(id)
-            .into_iter()
-            .flat_map(|slots| slots.values().flatten())
-            .filter(|task| {
-                // Tasks that have ended stay as history.
-                self.tasks.get(*task).is_some_and(|task| task.iteration != Some(iteration) && task.is_alive())
-            })
-            .cloned()
-            .collect();
+        // Tasks that have ended stay as history.
+        let old = self.tasks_of(id).filter(|task| task.iteration != Some(iteration) && task.is_alive());
+        let old: Vec<Id> = old.map(|task| Id::clone(&task.id)).collect();
         for task in old {
             self.set_desired(&task, TaskState::Remove);
         }
@@ -37,12 +29,11 @@ impl World {
             if of_run.iter().any(|task| task.state == TaskState::Complete) {
                 done += 1;
                 used.push(*number);
-            } else if of_run.iter().any(|task| task.is_wanted() && task.is_alive()) {
+            } else if of_run.iter().any(|task| task.is_wanted() && task.is_alive())
+                || of_run.last().is_some_and(|task| !self.should_restart(&task.id))
+            {
                 open += 1;
                 used.push(*number);
-            } else if of_run.last().is_some_and(|task| !self.should_restart(&task.id)) {
-                used.push(*number);
-                open += 1;
             }
         }
         let more = total.saturating_sub(done + open).min(at_once.saturating_sub(open));

@@ -19,11 +19,6 @@ pub struct LogLine {
 }
 
 impl World {
-    /// Returns all tasks of a service, for reading its logs.
-    pub fn logged_tasks(&self, service: &str) -> Vec<&Task> {
-        self.tasks.values().filter(|task| task.service.as_ref() == service).collect()
-    }
-
     /// Returns the lines that a task has written since a time, oldest first, and at most the last `most` of them.
     pub fn lines(&self, task: &Task, from: Nanos, most: usize) -> Vec<LogLine> {
         let mut lines = self.written(task, from, most);
@@ -86,12 +81,10 @@ impl World {
         self.tasks.get(name).or_else(begins).ok_or_else(missing)
     }
 
-    /// Returns all tasks.
     pub fn tasks(&self) -> impl Iterator<Item = &Task> {
         self.tasks.values()
     }
 
-    /// Returns the tasks of a service.
     pub fn tasks_of(&self, service: &Id) -> impl Iterator<Item = &Task> {
         let slots = self.slots.get(service).into_iter().flat_map(|slots| slots.values().flatten());
         slots.filter_map(|id| self.tasks.get(id))

@@ -36,7 +36,6 @@ mod validate;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, VecDeque};
-use std::sync::Arc;
 
 pub use configs::ConfigOrSecret;
 pub use events::{Event, EventLog};
@@ -51,7 +50,7 @@ use rollout::Rollout;
 use serde_json::Value;
 pub use services::{RegistryAuthFrom, ServiceUpdate};
 pub use services_change::{DelayedWrite, edit_service};
-pub use spec::{ServiceMode, Spec};
+pub use spec::{ServiceMode, Spec, list};
 
 /// A refused command: the engine's HTTP status and message.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -80,7 +79,7 @@ impl ApiError {
 }
 
 /// The engine version of the managers.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Engine {
     /// The engine's version, as in `26.1.5`.
     pub version: String,
@@ -131,7 +130,7 @@ enum PendingEvent {
 }
 
 /// A swarm and the registries that it pulls from.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct World {
     pub engine: Engine,
     /// The registries by host.
@@ -153,7 +152,6 @@ pub struct World {
     patroni: BTreeMap<String, Patroni>,
     /// The orders of the execs that were not started yet.
     execs: BTreeMap<String, Value>,
-    /// Id of the swarm.
     pub swarm: Id,
     now: Nanos,
     index: u64,
@@ -186,43 +184,9 @@ impl World {
     pub fn new(seed: u64, now: Nanos) -> Self {
         let mut dice = Rng::new(seed);
         let swarm = dice.id();
-        let mut world = Self {
-            engine: Engine::release("28.5.2"),
-            registries: Registries::new(),
-            unreachable: BTreeMap::new(),
-            engine_sees: BTreeMap::new(),
-            documents: BTreeMap::new(),
-            interrupted_starts: 0,
-            addresses: BTreeMap::new(),
-            control_plane: None,
-            patroni: BTreeMap::new(),
-            execs: BTreeMap::new(),
-            swarm,
-            now,
-            index: 10,
-            dice,
-            nodes: BTreeMap::new(),
-            services: BTreeMap::new(),
-            tasks: BTreeMap::new(),
-            slots: HashMap::new(),
-            configs: BTreeMap::new(),
-            secrets: BTreeMap::new(),
-            networks: BTreeMap::new(),
-            timers: BinaryHeap::new(),
-            planted: 0,
-            notes: VecDeque::new(),
-            waiting: BTreeSet::new(),
-            schedules: false,
-            delays: HashMap::new(),
-            ends: HashMap::new(),
-            rollouts: HashMap::new(),
-            log: EventLog::default(),
-            due: Vec::new(),
-        };
-        for (name, driver, predefined) in
-            [("host", "host", true), ("bridge", "bridge", true), ("ingress", "overlay", false)]
-        {
-            world.add_network(name, driver, predefined);
+        let mut world = Self { engine: Engine::release("28.5.2"), swarm, now, index: 10, dice, ..Self::default() };
+        for (name, driver) in [("host", "host"), ("bridge", "bridge"), ("ingress", "overlay")] {
+            world.add_network(name, driver);
         }
         world
     }
@@ -261,7 +225,6 @@ impl World {
         self.plant(after, Timer::Later(what));
     }
 
-    /// Returns the event log.
     pub fn log(&self) -> &EventLog {
         &self.log
     }
@@ -326,14 +289,6 @@ impl World {
             spec::ServiceMode::Job { at_once, total } => self.reconcile_job(id, at_once, total),
             spec::ServiceMode::GlobalJob => self.reconcile_global_job(id),
         }
-    }
-
-    fn minor(&self) -> u32 {
-        self.engine.minor
-    }
-
-    fn spec(&self, given: &Value, version: u64, auth: Option<String>) -> Arc<Spec> {
-        Arc::new(Spec::new(given, self.minor(), version, auth))
     }
 }
 

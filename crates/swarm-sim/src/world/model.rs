@@ -23,13 +23,11 @@ pub enum TaskState {
     New,
     /// Waiting for the scheduler.
     Pending,
-    /// Assigned to a node.
     Assigned,
     /// Accepted by the node's agent.
     Accepted,
     /// Preparing: the node pulls the image.
     Preparing,
-    /// Ready to start.
     Ready,
     /// Starting, or not healthy yet.
     Starting,
@@ -92,28 +90,23 @@ pub enum TaskSlot {
     On(Id),
 }
 
-/// The container of a task.
 #[derive(Clone, Debug, Default)]
 pub struct Container {
     /// Id; empty if no container was created.
     pub id: String,
     /// Process id while it runs, else 0.
     pub pid: u32,
-    /// Exit code.
     pub exit: i64,
 }
 
-/// A task of a service.
 #[derive(Clone, Debug)]
 pub struct Task {
     pub id: Id,
     /// The version index of its last write.
     pub index: u64,
-    /// Creation time.
     pub created: Nanos,
     /// Time of the last write.
     pub updated: Nanos,
-    /// Id of its service.
     pub service: Id,
     /// Position in the service.
     pub slot: TaskSlot,
@@ -123,7 +116,6 @@ pub struct Task {
     pub spec: Arc<Spec>,
     /// The observed state.
     pub state: TaskState,
-    /// The desired state.
     pub desired: TaskState,
     /// The member `Message` of its status.
     pub message: Cow<'static, str>,
@@ -145,8 +137,6 @@ pub struct Task {
     pub planned: Option<(TaskState, TaskState)>,
     /// What its command printed, if the simulator runs that itself.
     pub output: Option<String>,
-    /// Set when the node has received the assignment; not used yet.
-    pub logged: bool,
 }
 
 impl Task {
@@ -172,17 +162,13 @@ impl Task {
 /// The state of a rollout: an update or a rollback.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RolloutPhase {
-    /// The update is running.
     Updating,
     /// The update was paused by a failure.
     Paused,
-    /// The update has completed.
     Completed,
-    /// The rollback is running.
     RollbackStarted,
     /// The rollback was paused by a failure.
     RollbackPaused,
-    /// The rollback has completed.
     RollbackCompleted,
 }
 
@@ -203,9 +189,7 @@ impl RolloutPhase {
 /// The member `UpdateStatus` of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update {
-    /// State of the rollout.
     pub phase: RolloutPhase,
-    /// Start time.
     pub started: Nanos,
     /// Time of completion; `None` while it runs or is paused.
     pub completed: Option<Nanos>,
@@ -221,13 +205,11 @@ pub struct JobRun {
     pub last: Nanos,
 }
 
-/// A service of the swarm.
 #[derive(Clone, Debug)]
 pub struct Service {
     pub id: Id,
     /// The version index of its last write.
     pub index: u64,
-    /// Creation time.
     pub created: Nanos,
     /// Time of the last write.
     pub updated: Nanos,
@@ -266,7 +248,6 @@ impl NodeState {
     }
 }
 
-/// A node of the swarm.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct Node {
@@ -278,7 +259,6 @@ pub struct Node {
     /// Time of the last write.
     pub updated: Nanos,
     pub hostname: String,
-    /// The IP address.
     pub address: String,
     /// Desired role: `manager` or `worker`.
     pub role: String,
@@ -314,13 +294,11 @@ pub struct Node {
     pub tasks: BTreeSet<Id>,
 }
 
-/// A config or a secret.
 #[derive(Clone, Debug)]
 pub struct Config {
     pub id: Id,
     /// The version index of its last write.
     pub index: u64,
-    /// Creation time.
     pub created: Nanos,
     /// Time of the last write.
     pub updated: Nanos,
@@ -339,9 +317,6 @@ pub struct Network {
     pub name: String,
     /// Driver: `overlay`, `host` or `bridge`.
     pub driver: String,
-    /// True for the networks that every node has without a swarm: `host`, `bridge`.
-    pub predefined: bool,
-    /// Creation time.
     pub created: Nanos,
 }
 
@@ -350,6 +325,5 @@ pub struct Network {
 pub struct ServedFile {
     /// Media type.
     pub kind: String,
-    /// The content.
     pub body: String,
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::model::{Id, MILLI, Nanos, Node, NodeState, SECOND, TaskState};
-use super::{ApiError, PendingEvent, Timer, World, configs};
+use super::{ApiError, PendingEvent, ServiceMode, Timer, World, configs};
 
 /// The time from a lost link until the managers report `down`.
 const MISSED: Nanos = 14_200 * MILLI;
@@ -13,7 +13,6 @@ const MISSED: Nanos = 14_200 * MILLI;
 const BACK: Nanos = 3_100 * MILLI;
 
 impl World {
-    /// Returns all nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.nodes.values()
     }
@@ -128,16 +127,19 @@ impl World {
         if node.state == NodeState::Ready && !force {
             return Err(ApiError::rpc("FailedPrecondition", format!("node {id} is not down and can't be removed")));
         }
-        let on_it = self.tasks.values().filter(|task| task.node.as_ref() == Some(&id) && task.is_alive());
-        let on_it: Vec<Id> = on_it.map(|task| Id::clone(&task.id)).collect();
         if let Some(node) = self.nodes.remove(&id) {
             self.log.tell(self.now, "node", "remove", &id, [("name", node.hostname)]);
         }
-        for task in on_it {
+        for task in self.alive_on(&id) {
             self.set_state(&task, TaskState::Orphaned, "Task belonged to a node that has been deleted", "");
         }
         self.bump();
         Ok(())
+    }
+
+    fn alive_on(&self, node: &Id) -> Vec<Id> {
+        let tasks = self.tasks.values().filter(|task| task.node.as_ref() == Some(node) && task.is_alive());
+        tasks.map(|task| Id::clone(&task.id)).collect()
     }
 
     /// Cuts or restores a node's link; the managers notice later.
@@ -189,12 +191,7 @@ impl World {
     /// Notifies all observers of a node: enforcer, restart supervisor, agent, scheduler and global services.
     pub(super) fn node_changed(&mut self, id: &Id) {
         let Some(node) = self.nodes.get(id).cloned() else { return };
-        let on_it: Vec<Id> = self
-            .tasks
-            .values()
-            .filter(|task| task.node.as_ref() == Some(id) && task.is_alive())
-            .map(|task| Id::clone(&task.id))
-            .collect();
+        let on_it = self.alive_on(id);
         for task in &on_it {
             if let Some(task) = self.tasks.get_mut(task) {
                 task.planned = None;
@@ -210,14 +207,9 @@ impl World {
             self.plan_step(task);
         }
         self.schedule_soon();
-        let global: Vec<Id> = self
-            .services
-            .values()
-            .filter(|service| {
-                matches!(service.spec.mode, super::spec::ServiceMode::Global | super::spec::ServiceMode::GlobalJob)
-            })
-            .map(|service| Id::clone(&service.id))
-            .collect();
+        let global =
+            self.services().filter(|one| matches!(one.spec.mode, ServiceMode::Global | ServiceMode::GlobalJob));
+        let global: Vec<Id> = global.map(|service| Id::clone(&service.id)).collect();
         for service in global {
             self.plant(2 * MILLI, Timer::Reconcile(service));
         }

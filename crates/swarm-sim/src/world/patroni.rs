@@ -29,11 +29,7 @@ pub struct Patroni {
 }
 
 fn variable<'a>(task: &'a Task, name: &str) -> Option<&'a str> {
-    task.spec
-        .container("Env")?
-        .as_array()?
-        .iter()
-        .find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
+    task.spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 
 pub(super) fn scope(task: &Task) -> Option<&str> {

@@ -12,14 +12,6 @@ use super::images::{Behaviour, ImageReference, Manifest, reference};
 use super::model::{Id, MILLI, Nanos, SECOND, Task};
 use super::spec::runs;
 
-/// The digest that a pull brought, or its failure.
-pub(super) enum PullResult {
-    /// The node has the image with this digest.
-    Has(Arc<str>),
-    /// The pull failed; the task's error.
-    Not(String),
-}
-
 /// The reason why a registry lookup failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PullError {
@@ -97,17 +89,17 @@ impl World {
         registry.find(wanted).ok_or(PullError::NotFound)
     }
 
-    /// Pulls a task's image to its node, or finds that the node has it.
-    pub(super) fn pull(&mut self, id: &Id) -> PullResult {
-        let Some(task) = self.tasks.get(id) else { return PullResult::Not(String::new()) };
+    /// Pulls a task's image to its node, or finds that the node has it. Returns its digest, or the task's error.
+    pub(super) fn pull(&mut self, id: &Id) -> Result<Arc<str>, String> {
+        let Some(task) = self.tasks.get(id) else { return Err(String::new()) };
         let no_image = format!("No such image: {}", task.spec.image);
         let (Some(named), Some(node)) = (task.spec.named.clone(), task.node.clone()) else {
-            return PullResult::Not(no_image);
+            return Err(no_image);
         };
         let key = named.to_string();
         let held = self.nodes.get(&node).and_then(|node| node.images.get(&key)).cloned();
         if let (Some(held), true) = (&held, named.digest.is_some()) {
-            return PullResult::Has(Arc::clone(held));
+            return Ok(Arc::clone(held));
         }
         let own = self.nodes.get(&node).map(|node| node.architecture.clone()).unwrap_or_default();
         let looked = self.look(&named, task.spec.auth.as_deref());
@@ -125,11 +117,11 @@ impl World {
                 if let Some(node) = self.nodes.get_mut(&node) {
                     node.images.insert(key, Arc::clone(&digest));
                 }
-                PullResult::Has(digest)
+                Ok(digest)
             }
             // If the registry fails, the node silently runs the image that it still has under that tag.
-            (None, Some(held)) => PullResult::Has(held),
-            (None, None) => PullResult::Not(error),
+            (None, Some(held)) => Ok(held),
+            (None, None) => Err(error),
         }
     }
 
@@ -189,8 +181,7 @@ impl World {
 
     /// Returns true if neither the task's spec nor the image has a command.
     pub(super) fn has_no_command(&self, task: &Task, digest: &str) -> bool {
-        let says =
-            |key: &str| task.spec.container(key).and_then(Value::as_array).is_some_and(|words| !words.is_empty());
+        let says = |key: &str| !task.spec.container_list(key).is_empty();
         self.image_of(task, digest).is_some_and(|image| !image.has_command) && !says("Command") && !says("Args")
     }
 
@@ -202,7 +193,7 @@ impl World {
         if task.output.is_some() {
             return Behaviour::Exit { after: 200 * MILLI, code: 0 };
         }
-        let variables = task.spec.container("Env").and_then(Value::as_array).into_iter().flatten();
+        let variables = task.spec.container_list("Env").iter();
         let mut own = variables.filter_map(|variable| variable.as_str()?.strip_prefix("SIM_BEHAVIOUR="));
         if let Some(behaviour) = own.find_map(Behaviour::of) {
             return behaviour;

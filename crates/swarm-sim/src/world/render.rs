@@ -20,7 +20,6 @@ fn head(id: &str, index: u64, created: Nanos, updated: Nanos) -> String {
     )
 }
 
-/// Returns a node as JSON.
 pub fn node(node: &Node) -> String {
     let mut out = head(&node.id, node.index, node.created, node.updated);
     let labels = json!(node.labels);
@@ -63,21 +62,13 @@ pub struct RenderedView {
 }
 
 impl World {
-    fn spec_text(&self, spec: &super::Spec, view: RenderedView) -> String {
-        if view.defaults {
-            return schema::service(&with_defaults(&spec.value), self.engine.minor);
-        }
-        // Answers to older clients are complete; only specs that they post lose members.
-        spec.text.clone()
-    }
-
-    /// Returns a service as JSON.
     pub fn service_json(&self, service: &Service, view: RenderedView) -> String {
         let mut out = head(&service.id, service.index, service.created, service.updated);
-        let _ = write!(out, ",\"Spec\":{}", self.spec_text(&service.spec, view));
+        // Answers to older clients are complete; only specs that they post lose members.
+        let filled = view.defaults.then(|| schema::service(&with_defaults(&service.spec.value), self.engine.minor));
+        let _ = write!(out, ",\"Spec\":{}", filled.as_ref().unwrap_or(&service.spec.text));
         if let Some(previous) = &service.previous {
-            let view = RenderedView { defaults: false, ..view };
-            let _ = write!(out, ",\"PreviousSpec\":{}", self.spec_text(previous, view));
+            let _ = write!(out, ",\"PreviousSpec\":{}", previous.text);
         }
         let endpoint = service.spec.value.get("EndpointSpec").filter(|_| service.allocated);
         let mut inner = format!("\"Spec\":{}", endpoint.map_or("{}".to_owned(), endpoint_text));
@@ -142,7 +133,6 @@ impl World {
         }
     }
 
-    /// Returns a task as JSON.
     pub fn task_json(&self, task: &Task, minor: u32) -> String {
         let mut out = head(&task.id, task.index, task.created, task.updated);
         out.push_str(",\"Labels\":{},\"Spec\":");

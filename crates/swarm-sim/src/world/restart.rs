@@ -164,11 +164,6 @@ impl World {
         }
     }
 
-    /// Returns true while a task's start is delayed.
-    pub(super) fn is_delayed(&self, id: &Id) -> bool {
-        self.delays.contains_key(id)
-    }
-
     /// Returns the slots of a service with the tasks that count: those that should run, or the newest one if it
     /// has ended and must not be restarted.
     pub(super) fn countable(&self, service: &Id) -> Vec<(TaskSlot, Vec<Id>)> {

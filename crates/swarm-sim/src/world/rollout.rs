@@ -244,7 +244,7 @@ impl World {
         self.with_rollout(service, |world, id, rollout| {
             for worker in 0..rollout.workers.len() {
                 if let UpdateWorker::Starting { task, slot } = rollout.workers[worker].clone()
-                    && !world.is_delayed(&task)
+                    && !world.delays.contains_key(&task)
                 {
                     if rollout.made.contains_key(&task) {
                         rollout.workers[worker] = UpdateWorker::Rising { task, slot };

@@ -1,7 +1,6 @@
 //! The scheduler: assigns tasks to nodes, or reports why no node is suitable.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 
 use super::model::{Id, MILLI, Node, NodeState, Task, TaskSlot, TaskState};
 use super::spec::{Constraint, Port, Spec, architecture};
@@ -209,18 +208,13 @@ fn refuses(node: &Node, load: &NodeLoad, own: u64, spec: &Spec) -> Option<Unsuit
     if spec.max_replicas > 0 && own >= spec.max_replicas {
         return Some(Unsuitable::MaxReplicas);
     }
-    mounts_cluster_volume(spec).then_some(Unsuitable::ClusterVolumes)
-}
-
-/// Returns true if the spec mounts a cluster volume; this swarm has none.
-fn mounts_cluster_volume(spec: &Spec) -> bool {
-    let mounts = spec.container("Mounts").and_then(serde_json::Value::as_array);
-    mounts.into_iter().flatten().any(|mount| mount["Type"] == "cluster")
+    // This swarm has no cluster volumes.
+    spec.container_list("Mounts").iter().any(|mount| mount["Type"] == "cluster").then_some(Unsuitable::ClusterVolumes)
 }
 
 impl NodeLoad {
     fn add(&mut self, task: &Task) {
-        if task.desired <= TaskState::Running || task.desired == TaskState::Complete {
+        if task.is_wanted() {
             self.active += 1;
             *self.of_service.entry(Id::clone(&task.service)).or_default() += 1;
         }
@@ -251,8 +245,7 @@ fn needs_plugin(spec: &Spec) -> bool {
     if log.is_some_and(|log| !["", "none"].contains(&log) && !PLUGINS.contains(&("Log", log))) {
         return true;
     }
-    let mounts = spec.container("Mounts").and_then(serde_json::Value::as_array);
-    mounts.into_iter().flatten().any(|mount| {
+    spec.container_list("Mounts").iter().any(|mount| {
         let driver = mount.pointer("/VolumeOptions/DriverConfig/Name").and_then(serde_json::Value::as_str);
         driver.is_some_and(|driver| !driver.is_empty() && driver != "local")
     })
@@ -262,9 +255,5 @@ fn needs_plugin(spec: &Spec) -> bool {
 fn explain(refused: BTreeMap<Unsuitable, usize>) -> String {
     let mut all: Vec<(Unsuitable, usize)> = refused.into_iter().collect();
     all.sort_by_key(|(_, nodes)| std::cmp::Reverse(*nodes));
-    let mut text = String::new();
-    for (no, nodes) in all {
-        let _ = write!(text, "{}{}", if text.is_empty() { "" } else { "; " }, no.explain(nodes));
-    }
-    text
+    all.into_iter().map(|(no, nodes)| no.explain(nodes)).collect::<Vec<_>>().join("; ")
 }

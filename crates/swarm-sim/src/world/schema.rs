@@ -21,7 +21,6 @@ pub(super) enum WriteRule {
 pub(super) enum FieldShape {
     /// Any value, copied; maps are sorted by key, as Go writes them.
     Any,
-    /// A struct.
     One(&'static [Member]),
     /// A list of structs.
     Many(&'static [Member]),

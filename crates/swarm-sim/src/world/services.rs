@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::model::{Id, MILLI, RolloutPhase, Service, TaskState, Update};
-use super::spec::ServiceMode;
+use super::spec::{ServiceMode, Spec, list};
 use super::{ApiError, Timer, World};
 
 /// The source of an update's credentials when it brings none.
@@ -36,22 +36,18 @@ pub struct ServiceUpdate {
 impl World {
     /// Finds a service by id, name or id prefix.
     pub fn find_service(&self, name: &str) -> Result<&Service, ApiError> {
-        if let Some(service) = self.services.get(name) {
+        let named = || self.services.values().find(|service| service.spec.name == name);
+        if let Some(service) = self.services.get(name).or_else(named) {
             return Ok(service);
         }
-        let named = self.services.values().find(|service| service.spec.name == name);
-        let begins = || {
-            let mut found = self.services.values().filter(|service| service.id.starts_with(name));
-            found.next().map(|first| (first, found.next().is_some()))
-        };
-        match named.map(|service| (service, false)).or_else(begins) {
-            Some((service, false)) => Ok(service),
-            Some((_, true)) => Err(ApiError::new(400, format!("service {name} is ambiguous"))),
-            None => Err(ApiError::new(404, format!("service {name} not found"))),
+        let mut found = self.services.values().filter(|service| service.id.starts_with(name));
+        match (found.next(), found.next()) {
+            (Some(service), None) => Ok(service),
+            (Some(_), Some(_)) => Err(ApiError::new(400, format!("service {name} is ambiguous"))),
+            (None, _) => Err(ApiError::new(404, format!("service {name} not found"))),
         }
     }
 
-    /// Returns all services.
     pub fn services(&self) -> impl Iterator<Item = &Service> {
         self.services.values()
     }
@@ -63,7 +59,7 @@ impl World {
             given["Name"] = Value::from(format!("nameless_{}", self.dice.roll() % 100_000));
         }
         let version = self.bump();
-        let spec = self.spec(&given, version, auth);
+        let spec = Arc::new(Spec::new(&given, self.engine.minor, version, auth));
         self.validate_service(&spec, None)?;
         if let Some(other) = self.services.values().find(|service| service.spec.name == spec.name) {
             let text = format!("name conflicts with an existing object: service {} already exists", other.spec.name);
@@ -96,12 +92,8 @@ impl World {
         let Some(service) = self.services.get(id) else { return };
         let endpoint = service.spec.value.pointer("/EndpointSpec/Mode").and_then(Value::as_str);
         let virtual_ip = endpoint != Some("dnsrr");
-        let targets = service.spec.value.pointer("/TaskTemplate/Networks").and_then(Value::as_array);
-        let networks: Vec<String> = targets
-            .into_iter()
-            .flatten()
-            .filter_map(|network| network.get("Target")?.as_str().map(str::to_owned))
-            .collect();
+        let networks = list(&service.spec.value["TaskTemplate"]["Networks"]).iter();
+        let networks: Vec<String> = networks.filter_map(|one| one["Target"].as_str().map(str::to_owned)).collect();
         if service.allocated || (service.spec.ports.is_empty() && (!virtual_ip || networks.is_empty())) {
             return;
         }
@@ -165,7 +157,7 @@ impl World {
                 None => return Err(ApiError::new(500, "service does not have a previous spec")),
             },
         };
-        let spec = self.spec(&given, 0, auth);
+        let spec = Spec::new(&given, self.engine.minor, 0, auth);
         self.validate_service(&spec, Some(&id))?;
         let service = self.find_service(&id)?;
         if !service.spec.mode.is_kind_of(spec.mode) {
@@ -182,7 +174,7 @@ impl World {
         if index != change.version {
             return Err(ApiError::rpc("Unknown", "update out of sequence"));
         }
-        let (minor, now) = (self.minor(), self.now);
+        let (minor, now) = (self.engine.minor, self.now);
         self.write_service(&id, |service| {
             let old = Arc::clone(&service.spec);
             if let Some(previous) = previous.filter(|_| change.rollback) {
@@ -194,7 +186,7 @@ impl World {
                     message: "manually requested rollback".to_owned(),
                 });
             } else {
-                service.spec = spec.again(minor, index, spec.auth.clone());
+                service.spec = Arc::new(Spec::new(&spec.value, minor, index, spec.auth));
                 service.update = None;
             }
             service.previous = Some(old);
@@ -218,8 +210,7 @@ impl World {
         }
         self.bump();
         self.rollouts.remove(&id);
-        let tasks: Vec<Id> =
-            self.slots.get(&id).into_iter().flat_map(|slots| slots.values().flatten().cloned()).collect();
+        let tasks: Vec<Id> = self.tasks_of(&id).map(|task| Id::clone(&task.id)).collect();
         for task in tasks {
             self.set_desired(&task, TaskState::Remove);
         }

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::services::{RegistryAuthFrom, ServiceUpdate};
+use super::services::ServiceUpdate;
 use super::{ApiError, World};
 
 /// Changes a service's image or sets a label, as another client would.
@@ -43,11 +43,9 @@ pub struct DelayedWrite {
     pub name: String,
     /// The version index that the client read.
     pub version: u64,
-    /// The posted spec.
     pub spec: Value,
     /// The credentials of the request.
     pub auth: Option<String>,
-    /// Set for a rollback.
     pub rollback: bool,
 }
 
@@ -58,21 +56,12 @@ impl DelayedWrite {
     /// Returns the refusal that the client would have got.
     pub fn carry_out(self, world: &mut World) -> Result<(), ApiError> {
         let store = super::configs::ConfigOrSecret::Configs;
-        match self.write.as_str() {
-            "service-create" => world.create_service(&self.spec, self.auth).map(drop),
-            "config" => world.update_config(store, &self.name, self.version, &self.spec),
-            "config-create" => world.create_config(store, &self.spec).map(drop),
-            _ => {
-                let auth_from = RegistryAuthFrom::Spec;
-                let change = ServiceUpdate {
-                    version: self.version,
-                    spec: self.spec,
-                    auth: self.auth,
-                    auth_from,
-                    rollback: self.rollback,
-                };
-                world.update_service(&self.name, change)
-            }
+        let Self { write, name, version, spec, auth, rollback } = self;
+        match write.as_str() {
+            "service-create" => world.create_service(&spec, auth).map(drop),
+            "config" => world.update_config(store, &name, version, &spec),
+            "config-create" => world.create_config(store, &spec).map(drop),
+            _ => world.update_service(&name, ServiceUpdate { version, spec, auth, rollback, ..Default::default() }),
         }
     }
 }

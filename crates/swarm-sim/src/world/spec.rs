@@ -1,7 +1,5 @@
 //! Service specs: the engine's text, and the values that the swarm uses.
 
-use std::sync::Arc;
-
 use serde_json::Value;
 
 use super::images::{ImageReference, reference};
@@ -43,9 +41,7 @@ impl ServiceMode {
 pub enum OnFailure {
     /// Failures are ignored.
     Continue,
-    /// The rollout is paused.
     Pause,
-    /// The service is rolled back.
     Rollback,
 }
 
@@ -56,7 +52,6 @@ pub struct Policy {
     pub parallelism: usize,
     /// Delay after each slot.
     pub delay: Nanos,
-    /// The action after a failure.
     pub on_failure: OnFailure,
     /// Monitor period: a task that ends within this time after its start counts as failed.
     pub monitor: Nanos,
@@ -87,13 +82,10 @@ pub struct Constraint {
     pub value: String,
 }
 
-/// A published port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Port {
     /// The protocol, such as `tcp`.
     pub protocol: String,
-    /// The container's port.
-    pub target: u64,
     /// The published port; 0: chosen by the swarm.
     pub published: u64,
     /// True if it is published on the host, false for ingress.
@@ -113,17 +105,14 @@ pub struct Spec {
     pub version: u64,
     /// The registry credentials sent with it, still encoded.
     pub auth: Option<String>,
-    /// The image reference.
     pub image: String,
     /// The parsed image reference; `None` if it is invalid.
     pub named: Option<ImageReference>,
-    /// Name of the service.
     pub name: String,
     pub mode: ServiceMode,
     pub constraints: Vec<Constraint>,
     /// Allowed platforms as `(os, architecture)`, with the scheduler's two equal architectures normalised; empty: any.
     pub platforms: Vec<(String, String)>,
-    /// The published ports.
     pub ports: Vec<Port>,
     /// Maximum number of tasks on one node; 0: unlimited.
     pub max_replicas: u64,
@@ -140,13 +129,9 @@ impl Spec {
         let value: Value = serde_json::from_str(&text).unwrap_or(Value::Null);
         let number = |pointer: &str| value.pointer(pointer).and_then(Value::as_u64).unwrap_or(0);
         let word = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
-        let texts = |pointer: &str| {
-            let items = value.pointer(pointer).and_then(Value::as_array).cloned().unwrap_or_default();
-            items.into_iter().filter_map(|item| item.as_str().map(str::to_owned)).collect::<Vec<_>>()
-        };
         let image = word("/TaskTemplate/ContainerSpec/Image");
-        let constraints =
-            texts("/TaskTemplate/Placement/Constraints").iter().filter_map(|text| constraint(text).ok()).collect();
+        let constraints = list(&value["TaskTemplate"]["Placement"]["Constraints"]).iter();
+        let constraints = constraints.filter_map(|text| constraint(text.as_str()?).ok()).collect();
         Self {
             task_text: schema::task(&value, minor),
             named: reference(&image),
@@ -161,10 +146,7 @@ impl Spec {
                 number("/TaskTemplate/Resources/Reservations/NanoCPUs"),
                 number("/TaskTemplate/Resources/Reservations/MemoryBytes"),
             ),
-            reserves_generic: value
-                .pointer("/TaskTemplate/Resources/Reservations/GenericResources")
-                .and_then(Value::as_array)
-                .is_some_and(|items| !items.is_empty()),
+            reserves_generic: !list(&value["TaskTemplate"]["Resources"]["Reservations"]["GenericResources"]).is_empty(),
             text,
             value,
             version,
@@ -211,7 +193,6 @@ impl Spec {
         )
     }
 
-    /// Returns the stop grace period.
     pub fn grace(&self) -> Nanos {
         let given = self.value.pointer("/TaskTemplate/ContainerSpec/StopGracePeriod").and_then(Value::as_u64);
         given.unwrap_or(10 * SECOND)
@@ -225,6 +206,11 @@ impl Spec {
     /// Returns a member of the container spec.
     pub fn container(&self, key: &str) -> Option<&Value> {
         self.value.pointer("/TaskTemplate/ContainerSpec")?.get(key)
+    }
+
+    /// Returns a list of the container spec; empty if it has none.
+    pub fn container_list(&self, key: &str) -> &[Value] {
+        self.container(key).map_or(&[], list)
     }
 
     /// Returns true if a task made from `self` is up to date under `other`.
@@ -248,11 +234,10 @@ impl Spec {
             && bare(self) == bare(other)
             && self.value.get("EndpointSpec") == other.value.get("EndpointSpec")
     }
+}
 
-    /// Returns the same spec with another version and credentials.
-    pub fn again(&self, minor: u32, version: u64, auth: Option<String>) -> Arc<Self> {
-        Arc::new(Self::new(&self.value, minor, version, auth))
-    }
+pub fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
 }
 
 fn mode(value: &Value) -> ServiceMode {
@@ -298,16 +283,12 @@ pub fn architecture(kernel: &str) -> &str {
 }
 
 fn ports(value: &Value) -> Vec<Port> {
-    let items = value.pointer("/EndpointSpec/Ports").and_then(Value::as_array);
-    let number = |item: &Value, key: &str| item.get(key).and_then(Value::as_u64).unwrap_or(0);
-    let word = |item: &Value, key: &str| item.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     let read = |item: &Value| Port {
-        protocol: word(item, "Protocol"),
-        target: number(item, "TargetPort"),
-        published: number(item, "PublishedPort"),
-        host: word(item, "PublishMode") == "host",
+        protocol: item["Protocol"].as_str().unwrap_or_default().to_owned(),
+        published: item["PublishedPort"].as_u64().unwrap_or(0),
+        host: item["PublishMode"] == "host",
     };
-    items.into_iter().flatten().map(read).collect()
+    list(&value["EndpointSpec"]["Ports"]).iter().map(read).collect()
 }
 
 /// Parses a constraint.

@@ -74,7 +74,6 @@ impl World {
             step: 0,
             planned: None,
             output: None,
-            logged: false,
         };
         self.tasks.insert(Id::clone(&id), task);
         self.slots.entry(Id::clone(service)).or_default().entry(slot.clone()).or_default().push(Id::clone(&id));

@@ -25,14 +25,12 @@ impl World {
             return invalid("Jobs may not have an update config".to_owned());
         }
         self.ports_are_free(spec, own)?;
-        for (key, kind, kept) in [("Secrets", "secret", &self.secrets), ("Configs", "config", &self.configs)] {
-            let missing = spec.container(key).and_then(Value::as_array).into_iter().flatten().find(|item| {
-                let id = item.get(format!("{}ID", &key[..key.len() - 1])).and_then(Value::as_str).unwrap_or_default();
-                !kept.contains_key(id)
-            });
-            if let Some(item) = missing {
-                let name = item.get(format!("{}Name", &key[..key.len() - 1])).and_then(Value::as_str);
-                return invalid(format!("{kind} not found: {}", name.unwrap_or_default()));
+        for (key, kind, kept) in [("Secret", "secret", &self.secrets), ("Config", "config", &self.configs)] {
+            for item in spec.container_list(&format!("{key}s")) {
+                let text = |member: &str| item[format!("{key}{member}")].as_str().unwrap_or_default();
+                if !kept.contains_key(text("ID")) {
+                    return invalid(format!("{kind} not found: {}", text("Name")));
+                }
             }
         }
         Ok(())
@@ -65,15 +63,9 @@ impl World {
         let mut given = given.clone();
         for pointer in ["/TaskTemplate/Networks", "/Networks"] {
             for network in given.pointer_mut(pointer).and_then(Value::as_array_mut).into_iter().flatten() {
-                let Some(target) = network.get("Target").and_then(Value::as_str).map(str::to_owned) else { continue };
-                let found = self
-                    .networks
-                    .values()
-                    .find(|network| network.name == target || network.id.as_ref() == target.as_str());
-                match found {
-                    Some(found) => network["Target"] = Value::String(found.id.to_string()),
-                    None => return Err(ApiError::new(500, format!("network {target} not found"))),
-                }
+                let Some(target) = network["Target"].as_str() else { continue };
+                let missing = || ApiError::new(500, format!("network {target} not found"));
+                network["Target"] = self.find_network(target).ok_or_else(missing)?.id.as_ref().into();
             }
         }
         Ok(given)

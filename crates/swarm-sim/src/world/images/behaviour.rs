@@ -6,15 +6,11 @@ use crate::world::model::{Nanos, SECOND};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Behaviour {
     /// Runs until it is stopped, then exits with a code.
-    Run {
-        /// Exit code.
-        code: i64,
-    },
+    Run { code: i64 },
     /// Exits without being stopped.
     Exit {
         /// Time from start to exit.
         after: Nanos,
-        /// Exit code.
         code: i64,
     },
     /// Runs, but its health check never passes.

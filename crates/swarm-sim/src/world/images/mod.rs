@@ -33,7 +33,6 @@ pub struct Manifest {
     pub platforms: Option<Vec<(String, String, String)>>,
     /// Platforms that the image really supports, as `linux/amd64`.
     pub runs_on: Vec<String>,
-    /// The behaviour of the image's containers.
     pub behaviour: Behaviour,
     /// True if the image has a command or an entry point.
     pub has_command: bool,
@@ -178,13 +177,10 @@ fn under(repository: &Repository, digest: &str) -> Option<BaseLayers> {
     Some(BaseLayers { layers, history: config["history"].as_array().cloned().unwrap_or_default() })
 }
 
-/// Media type of an OCI image manifest.
 pub const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
-/// Media type of an OCI image index.
 pub const OCI_INDEX: &str = "application/vnd.oci.image.index.v1+json";
 /// Media type of a Docker image manifest, schema 2.
 pub const DOCKER_MANIFEST: &str = "application/vnd.docker.distribution.manifest.v2+json";
-/// Media type of a Docker manifest list.
 pub const DOCKER_LIST: &str = "application/vnd.docker.distribution.manifest.list.v2+json";
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ pub struct Recipe {
     pub index: Option<String>,
     /// Set for OCI manifests; otherwise Docker's.
     pub oci: bool,
-    /// Adds an attestation to the index.
     pub attestation: bool,
     /// The packages with their versions that an attestation lists; empty: no list.
     pub packages: BTreeMap<String, String>,
@@ -28,7 +27,6 @@ pub struct Recipe {
     pub annotations: BTreeMap<String, String>,
     /// The objects that get the annotations. A Docker manifest never has any: its format does not allow them.
     pub annotate: AnnotationTarget,
-    /// Creation time.
     pub created: Nanos,
     /// Text that makes otherwise equal images differ; unused if `layers` is set.
     pub salt: String,
@@ -53,7 +51,6 @@ pub struct RecipeConfig {
     pub labels: BTreeMap<String, String>,
     pub entrypoint: Vec<String>,
     pub cmd: Vec<String>,
-    /// The user that the container runs as.
     pub user: String,
     /// Exposed ports, as `5432/tcp`.
     pub ports: Vec<String>,
@@ -76,16 +73,12 @@ pub enum AnnotationTarget {
     /// The outermost object: the index, or the manifest if there is no index.
     #[default]
     Outermost,
-    /// The index only.
     Index,
-    /// The manifests only.
     Manifest,
-    /// The index and the manifests.
     Both,
 }
 
 impl AnnotationTarget {
-    /// Returns true if a manifest gets the annotations.
     pub(super) fn at_manifest(self, within_index: bool) -> bool {
         match self {
             Self::Outermost => !within_index,
@@ -94,7 +87,6 @@ impl AnnotationTarget {
         }
     }
 
-    /// Returns true if the index gets the annotations.
     pub(super) fn at_index(self) -> bool {
         self != Self::Manifest
     }
