@@ -242,7 +242,7 @@ impl Shared {
                         call.status = answer.start.split(' ').nth(1).and_then(|it| it.parse().ok()).unwrap_or(0);
                         call.reply = String::from_utf8_lossy(&answer.body).into_owned();
                         self.count.lock().unwrap().answered(&call);
-                        self.act(&call, When::After) && (&*client).write_all(&answer.raw).is_ok()
+                        self.act(&call, When::After) && (&*client).write_all(&answer.raw).is_ok() && !answer.is_last
                     }
                     _ => false,
                 };
@@ -327,12 +327,14 @@ struct Message {
     start: String,
     raw: Vec<u8>,
     body: Vec<u8>,
+    /// Set if only the end of the connection ends it, as with the output of an exec.
+    is_last: bool,
 }
 
 impl Message {
     /// Reads a message; `None` at the end. `answers` is the method of the request that it answers.
     fn read(from: &mut impl BufRead, answers: Option<&str>) -> io::Result<Option<Self>> {
-        let mut message = Self { start: String::new(), raw: Vec::new(), body: Vec::new() };
+        let mut message = Self { start: String::new(), raw: Vec::new(), body: Vec::new(), is_last: false };
         let (mut length, mut chunked) = (None, false);
         loop {
             let line = message.line(from)?;
@@ -360,6 +362,7 @@ impl Message {
             (None, Some(_)) => {
                 from.read_to_end(&mut message.body)?;
                 message.raw.extend_from_slice(&message.body);
+                message.is_last = true;
             }
             (None, None) => {}
         }
@@ -391,4 +394,20 @@ impl Message {
         self.bytes(from, 2, false)?;
         Ok(size > 0)
     }
+}
+
+#[test]
+fn an_answer_that_ends_with_its_connection_ends_for_the_client_too() {
+    const ANSWER: &str = "HTTP/1.1 200 OK\r\n\r\noutput";
+    let folder = tempfile::tempdir().unwrap();
+    let engine = UnixListener::bind(folder.path().join("engine")).unwrap();
+    let proxy = Proxy::watching(&folder.path().join("engine"));
+    let mut client = UnixStream::connect(proxy.socket()).unwrap();
+    client.set_read_timeout(Some(crate::lab::limit(10))).unwrap();
+    client.write_all(b"POST /exec/1/start HTTP/1.1\r\n\r\n").unwrap();
+    let (mut asked, _) = engine.accept().unwrap();
+    Message::read(&mut BufReader::new(&asked), None).unwrap();
+    asked.write_all(ANSWER.as_bytes()).unwrap();
+    drop(asked);
+    assert_eq!(io::read_to_string(client).unwrap(), ANSWER);
 }

@@ -12,6 +12,9 @@ use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system}
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
+/// A sign that the console never draws.
+pub const SMUDGE: &str = "¤";
+
 /// A program in a terminal.
 pub struct Terminal {
     master: Box<dyn MasterPty + Send>,
@@ -134,14 +137,30 @@ impl Terminal {
         self.master.resize(size).unwrap();
     }
 
+    /// Resizes the terminal, and fills it with [`SMUDGE`] before the program is notified: what it does not draw again shows.
+    pub fn resize_and_smudge(&self, (width, height): (u16, u16)) {
+        {
+            let mut parser = self.screen.lock().unwrap();
+            parser.screen_mut().set_size(height, width);
+            let cells = SMUDGE.repeat(usize::from(width) * usize::from(height));
+            parser.process(format!("\x1b[H{cells}").as_bytes());
+        }
+        self.resize((width, height));
+    }
+
     /// Returns the program's process id.
     pub fn pid(&self) -> i32 {
         i32::try_from(self.child.process_id().unwrap()).unwrap()
     }
 
+    /// Sends a signal to the program.
+    pub fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_raw(self.pid()).unwrap(), signal).unwrap();
+    }
+
     /// Sends the signal that the end of an SSH connection causes.
     pub fn hang_up(&self) {
-        kill_process(Pid::from_raw(self.pid()).unwrap(), Signal::HUP).unwrap();
+        self.signal(Signal::HUP);
     }
 
     /// Does what a shell does when its job is stopped: the terminal reads whole lines again, and the shell writes this.

@@ -21,8 +21,7 @@ fn it_leaves_the_terminal_as_it_was() {
 
     let (mut terminal, _folder) = start(&lab, (80, 24));
     terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
-    let pid = rustix::process::Pid::from_raw(terminal.pid()).unwrap();
-    rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
+    terminal.signal(rustix::process::Signal::TERM);
     assert_eq!(terminal.end(Duration::from_secs(10)), 0);
     terminal.assert_given_back();
 }

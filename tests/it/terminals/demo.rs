@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::support::terminal::{Reader, Terminal};
+use rustix::process::Signal;
+
+use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
 
@@ -134,8 +136,8 @@ fn the_footer_alone_leads_to_fixed_and_back_on_a_small_screen() {
 const DRAGGED: [(u16, u16); 9] =
     [(200, 60), (80, 24), (20, 5), (120, 40), (59, 15), (100, 30), (60, 16), (2, 2), (99, 29)];
 
-/// Resizes the terminal many times while keys are pressed, and leaves it at the last size.
-fn storm(terminal: &mut Terminal, keys: &[&str], last: (u16, u16)) {
+/// Resizes the terminal many times while keys are pressed.
+fn storm(terminal: &mut Terminal, keys: &[&str]) {
     for (at, size) in DRAGGED.iter().cycle().take(120).enumerate() {
         terminal.resize(*size);
         terminal.press(keys[at % keys.len()]);
@@ -144,52 +146,52 @@ fn storm(terminal: &mut Terminal, keys: &[&str], last: (u16, u16)) {
             let _ = terminal.changed_within(Duration::from_millis(30));
         }
     }
-    terminal.resize(last);
 }
 
-/// Returns a screen's text without numbers, which keep changing.
-fn without_numbers(text: &str) -> String {
-    text.replace(|c: char| c.is_ascii_digit(), "#")
+/// The escape key in the form that cannot be read as one key with what follows it.
+const ESCAPE: &str = "\x1b[27u";
+
+/// Returns whether the console fills a screen of this size from its header to its footer, with nothing else left on it.
+fn is_whole(text: &str, (width, height): (u16, u16)) -> bool {
+    let lines: Vec<&str> = text.lines().collect();
+    !text.contains(SMUDGE) && lines.len() == usize::from(height) && lines[0].chars().count() == usize::from(width) - 1
 }
 
-/// Drags the window while keys are pressed, and returns the screen at the end, before and after it is drawn again.
-fn dragged(last: (u16, u16)) -> [String; 2] {
-    let (mut terminal, _folder) = demo((120, 40));
-    terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
-    // These keys are harmless on every screen: an escape and the next key may arrive as one.
-    let keys = ["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"];
-    storm(&mut terminal, &keys, last);
-    // Closes everything and moves to the first service row.
-    for _ in 0..10 {
-        terminal.press("\x1b");
-        let _ = terminal.changed_within(Duration::from_millis(200));
-    }
-    // Home: a letter that arrives with the escape before it is another key.
-    terminal.press("\x1b[H");
-    let (width, height) = (usize::from(last.0), usize::from(last.1));
-    terminal.wait("the screen, in full", SOON, |text| {
-        text.contains(", exit 1")
-            && text.lines().count() == height
-            && text.lines().last().is_some_and(|line| line.contains("keys") && line.chars().count() <= width)
-    });
-    while terminal.changed_within(Duration::from_millis(500)) {}
-    let before = without_numbers(&terminal.text());
-    terminal.press("\x0c");
-    assert!(terminal.changed_within(SOON), "the screen is drawn again");
-    while terminal.changed_within(Duration::from_millis(500)) {}
-    let after = without_numbers(&terminal.text());
-    terminal.press("q");
-    assert_eq!(terminal.end(SOON), 0);
-    [before, after]
+fn is_whole_list(text: &str, size: (u16, u16)) -> bool {
+    is_whole(text, size) && text.contains(" SERVICES ") && text.contains(", exit 1") && text.ends_with("? keys")
 }
 
 #[test]
 fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() {
     for last in [(120, 40), (80, 24), (200, 60)] {
-        // The demo's swarm lives: a task may have failed between the two readings, but not each time.
-        let differing: Vec<_> = (0..3).map(|_| dragged(last)).take_while(|[before, after]| before != after).collect();
-        assert!(differing.len() < 3, "something was left over: {differing:#?}");
+        let (mut terminal, _folder) = demo((120, 40));
+        terminal.wait("the first screen", SOON, |text| text.contains(", exit 1"));
+        // These keys are harmless on every screen: an escape and the next key may arrive as one.
+        storm(&mut terminal, &["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"]);
+        terminal.resize_and_smudge(last);
+        // A console that takes its window for too small ignores keys.
+        terminal.wait("a screen of this size", SOON, |text| is_whole(text, last));
+        // Closes everything and moves to the first row.
+        terminal.press(&ESCAPE.repeat(10));
+        terminal.press("\x1b[H");
+        terminal.wait("the whole list", SOON, |text| is_whole_list(text, last));
+        terminal.press("q");
+        assert_eq!(terminal.end(SOON), 0);
     }
+}
+
+/// A window that is dragged away and back between two frames has the old size, but not the old content.
+#[test]
+fn a_resize_to_the_same_size_and_ctrl_l_draw_every_cell_again() {
+    let size = (120, 40);
+    let (mut terminal, _folder) = demo(size);
+    terminal.wait("the first screen", SOON, |text| is_whole_list(text, size));
+    terminal.resize_and_smudge(size);
+    terminal.signal(Signal::WINCH);
+    terminal.wait("the whole list after the resize", SOON, |text| is_whole_list(text, size));
+    terminal.resize_and_smudge(size);
+    terminal.press("\x0c");
+    terminal.wait("the whole list after ctrl-l", SOON, |text| is_whole_list(text, size));
 }
 
 #[test]
@@ -199,7 +201,8 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("up to date"));
     terminal.choose("apply");
-    storm(&mut terminal, &["j", "k"], (100, 30));
+    storm(&mut terminal, &["j", "k"]);
+    terminal.resize((100, 30));
     terminal.wait("the end of the change", 3 * SOON, |text| text.contains("Done."));
     terminal.press("\u{3}");
     assert_eq!(terminal.end(SOON), 0);

@@ -64,8 +64,7 @@ fn a_recording_that_was_cut_off_is_played_as_far_as_it_can_be_read() {
     let mut player = start(folder.path(), &["replay", path.to_str().unwrap()], (80, 24));
     player.wait("the frame", SOON, |text| text.contains("before the kill") && text.contains("line 3 cannot be read"));
     // SIGTERM restores the terminal too.
-    rustix::process::kill_process(rustix::process::Pid::from_raw(player.pid()).unwrap(), rustix::process::Signal::TERM)
-        .unwrap();
+    player.signal(rustix::process::Signal::TERM);
     assert_eq!(player.end(SOON), 0);
     player.assert_given_back();
     assert!(player.text().contains("1 line of"), "{}", player.text());

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
 use crate::support::terminal::Terminal;
 use crate::terminals::demo::demo_in;
@@ -14,19 +14,14 @@ fn is_shown(text: &str) -> bool {
     text.contains("1 of 28") && text.contains("keys")
 }
 
-fn send(terminal: &Terminal, signal: Signal) {
-    let sent = Pid::from_raw(terminal.pid()).map(|pid| kill_process(pid, signal));
-    assert_eq!(sent, Some(Ok(())));
-}
-
 #[test]
 fn what_a_shell_did_to_the_terminal_of_a_stopped_console_is_undone() {
     let (mut terminal, _folder) = demo_in((80, 24), &[]);
     terminal.wait("the first screen", SOON, is_shown);
-    send(&terminal, Signal::STOP);
+    terminal.signal(Signal::STOP);
     terminal.take_over("\u{1b}[?1049l\u{1b}[2J$ ");
     assert!(!terminal.is_raw() && !is_shown(&terminal.text()));
-    send(&terminal, Signal::CONT);
+    terminal.signal(Signal::CONT);
     terminal.wait("the whole screen again", SOON, is_shown);
     assert!(terminal.is_raw(), "keys come one by one again");
     terminal.press("?");
@@ -73,7 +68,7 @@ fn every_signal_that_ends_it_gives_the_terminal_back() {
     for signal in [Signal::TERM, Signal::HUP, Signal::INT, Signal::QUIT] {
         let (mut terminal, _folder) = demo_in((80, 24), &[]);
         terminal.wait("the first screen", SOON, is_shown);
-        send(&terminal, signal);
+        terminal.signal(signal);
         assert_eq!(terminal.end(SOON), 0, "{signal:?}");
         terminal.assert_given_back();
     }
