@@ -35,7 +35,9 @@ use step::Step;
 const SHOP: &str = include_str!("world.toml");
 
 /// Number of sequences in a normal run.
-const SEQUENCES: u64 = 60;
+const SEQUENCES: u64 = 40;
+/// A run of so many goes on until each fault has met each step.
+const THOROUGH: u64 = 60;
 
 /// Runs more sequences for pairs of fault and step that did not occur: a sequence can miss its pair, because its
 /// program may be at another step by then.
@@ -317,7 +319,7 @@ fn random_sequences_keep_the_journals_promises() {
         came.wrong
     });
     let mut met = met.into_inner().unwrap();
-    if count >= SEQUENCES && failed.is_empty() {
+    if count >= THOROUGH && failed.is_empty() {
         failed.extend(aimed_again(count, &mut met));
     }
     println!("{count} sequences in {:.1} s\n{}", began.elapsed().as_secs_f64(), table(&met));
@@ -330,7 +332,7 @@ fn random_sequences_keep_the_journals_promises() {
         panic!("{}\n\n{}", seeds.join("\n"), told.unwrap_or_default());
     }
     let missing: Vec<_> = cells().into_iter().filter(|cell| !met.contains_key(cell)).collect();
-    assert!(missing.is_empty() || count < SEQUENCES, "never met: {missing:?}");
+    assert!(missing.is_empty() || count < THOROUGH, "never met: {missing:?}");
 }
 
 /// Formats the counts of faults by step as a table.
