@@ -14,7 +14,6 @@ use pinnace_core::plan::{GUESSES, PartChoice, RollbackOptions};
 #[derive(Debug, Parser)]
 #[command(version = env!("PINNACE_VERSION"), about, max_term_width = 100, after_help = help::ALL)]
 pub struct Args {
-    /// Flags of every verb.
     #[command(flatten)]
     pub common: CommonArgs,
     /// Flags of the console, if no verb is given.
@@ -90,7 +89,6 @@ pub struct PinEditArgs {
 #[derive(Clone, Debug, ClapArgs)]
 #[command(next_help_heading = "Pins")]
 pub struct WishArgs {
-    /// Edit of the pins in force
     #[command(flatten)]
     pub edit: PinEditArgs,
     /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
@@ -284,7 +282,6 @@ pub struct AckArgs {
 #[derive(Clone, Debug, ClapArgs)]
 #[command(next_help_heading = "Apply")]
 pub struct SharedApplyArgs {
-    /// Acknowledgements given in advance
     #[command(flatten)]
     pub ack: AckArgs,
     /// Apply the other services if errors block some
@@ -316,10 +313,8 @@ pub struct PlanApplyArgs {
     /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub out: Option<PathBuf>,
-    /// Options that become part of the plan
     #[command(flatten)]
     pub plan: PlanArgs,
-    /// Options for applying the plan
     #[command(flatten)]
     pub apply: SharedApplyArgs,
     /// Print JSON
@@ -349,7 +344,15 @@ pub enum Verb {
         json: bool,
     },
     /// Show why tasks are pending, node by node, and what would help
-    Why(WhyArgs),
+    #[command(after_help = help::WHY)]
+    Why {
+        /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services with pending tasks. Or a node that
+        /// was drained or is down: where its tasks went
+        target: String,
+        /// Print JSON
+        #[arg(long, help_heading = "Output")]
+        json: bool,
+    },
     /// Show where an image, a base image or a package runs, in all clusters
     Where(SearchArgs),
     /// Show which services have a newer build or version
@@ -387,7 +390,6 @@ pub enum Verb {
         /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check
         #[arg(long, value_name = "FILE", conflicts_with_all = ["explain", "pin", "unpin", "pins"], help_heading = "Pins")]
         stack_file: Option<PathBuf>,
-        /// Edit of the pins to check
         #[command(flatten)]
         edit: PinEditArgs,
         /// Print JSON
@@ -399,10 +401,8 @@ pub enum Verb {
     Plan {
         /// Group or service whose pins are edited
         group: String,
-        /// What to change
         #[command(flatten)]
         wish: WishArgs,
-        /// Options that become part of the plan
         #[command(flatten)]
         plan: PlanArgs,
         /// Save the plan to this file for `pinnace apply FILE`; `-` is standard output
@@ -418,13 +418,10 @@ pub enum Verb {
         /// Group or service whose pins are edited, or the file of a saved plan; `-` is standard input
         #[arg(value_name = "GROUP|FILE")]
         group: String,
-        /// What to change
         #[command(flatten)]
         wish: WishArgs,
-        /// Options that become part of the plan
         #[command(flatten)]
         plan: PlanArgs,
-        /// Options for applying the plan
         #[command(flatten)]
         apply: SharedApplyArgs,
         /// Print the plan, and do not apply it
@@ -442,10 +439,8 @@ pub enum Verb {
         /// Roll back to the state before this change, to this revision, or to this image alone: its text, tag or digest
         #[arg(long, value_name = "CHANGE|REVISION|IMAGE", value_parser = not_blank)]
         to: Option<String>,
-        /// What goes back, and how fast
         #[command(flatten)]
         choice: RollbackArgs,
-        /// Options for the plan
         #[command(flatten)]
         args: PlanApplyArgs,
     },
@@ -457,14 +452,12 @@ pub enum Verb {
         /// Use the digest that the tag names now, instead of the running one
         #[arg(long)]
         newest: bool,
-        /// Options for the plan
         #[command(flatten)]
         args: PlanApplyArgs,
     },
     /// Drain, pause or activate nodes, change their role, or remove them
     #[command(after_help = help::NODE)]
     Node {
-        /// What to do
         #[command(subcommand)]
         verb: NodeVerb,
     },
@@ -480,7 +473,6 @@ pub enum Verb {
         /// Choice; without one the choices are printed
         #[command(flatten)]
         choice: ResumeChoice,
-        /// Options for applying the plan
         #[command(flatten)]
         apply: SharedApplyArgs,
         /// Print JSON
@@ -511,7 +503,6 @@ pub enum Verb {
     /// Check the journal for entries that cannot be read, and repair them
     #[command(after_help = help::JOURNAL)]
     Journal {
-        /// What to do
         #[command(subcommand)]
         verb: JournalVerb,
     },
@@ -521,7 +512,6 @@ pub enum Verb {
     /// Write, check or find the configuration
     #[command(after_help = help::CONFIG)]
     Config {
-        /// What to do
         #[command(subcommand)]
         verb: ConfigVerb,
         /// Print JSON
@@ -530,10 +520,20 @@ pub enum Verb {
     },
     /// Show the keys of the console
     #[command(after_help = help::KEYS)]
-    Keys(KeysArgs),
+    Keys {
+        /// Keymap to show instead of the configured one
+        #[arg(long, value_name = "NAME")]
+        keymap: Option<String>,
+        /// Print JSON
+        #[arg(long, help_heading = "Output")]
+        json: bool,
+    },
     /// Print the code that completes commands and names of the swarm in your shell
     #[command(after_help = help::COMPLETIONS)]
-    Completions(CompletionsArgs),
+    Completions {
+        /// Shell to complete in
+        shell: CompletionShell,
+    },
     /// Print the manual page
     #[command(after_help = help::MAN)]
     Man,
@@ -645,18 +645,6 @@ pub struct ConsoleArgs {
     pub record: Option<PathBuf>,
 }
 
-/// The arguments of `why`.
-#[derive(Clone, Debug, ClapArgs)]
-#[command(after_help = help::WHY)]
-pub struct WhyArgs {
-    /// GROUP, GROUP/SERVICE, or the name of a service; of a group, its services with pending tasks. Or a node that
-    /// was drained or is down: where its tasks went
-    pub target: String,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
-}
-
 /// The arguments of `where`.
 #[derive(Clone, Debug, ClapArgs)]
 #[command(after_help = help::WHERE)]
@@ -725,7 +713,6 @@ pub struct ScaleArgs {
     /// Override an error that rests on a guess from names; the reason of the change records it
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = GUESSES.map(Code::name), help_heading = "Plan")]
     pub allow: Vec<String>,
-    /// Options for applying the plan
     #[command(flatten)]
     pub apply: SharedApplyArgs,
     /// Print JSON
@@ -846,24 +833,6 @@ pub enum ConfigVerb {
     Path,
 }
 
-/// The arguments of `keys`.
-#[derive(Clone, Debug, ClapArgs)]
-pub struct KeysArgs {
-    /// Keymap to show instead of the configured one
-    #[arg(long, value_name = "NAME")]
-    pub keymap: Option<String>,
-    /// Print JSON
-    #[arg(long, help_heading = "Output")]
-    pub json: bool,
-}
-
-/// The arguments of `completions`.
-#[derive(Clone, Copy, Debug, ClapArgs)]
-pub struct CompletionsArgs {
-    /// Shell to complete in
-    pub shell: CompletionShell,
-}
-
 /// A shell that pinnace completes in.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum CompletionShell {
@@ -910,7 +879,6 @@ pub struct NodeArgs {
     /// Save the plan to this file for `pinnace apply FILE`, and do not apply it
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub out: Option<PathBuf>,
-    /// Options for applying the plan
     #[command(flatten)]
     pub apply: SharedApplyArgs,
     /// Print JSON

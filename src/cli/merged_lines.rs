@@ -22,11 +22,6 @@ const TICK: Duration = Duration::from_millis(200);
 /// The time for the other clusters once a signal has ended `events --follow` on one.
 const LAST_CALLS: Duration = Duration::from_secs(1);
 
-/// Returns whether the lines of a verb are merged.
-pub fn merges(verb: &Verb) -> bool {
-    matches!(verb, Verb::Logs(_) | Verb::Events(_))
-}
-
 /// Runs a verb on all clusters that the command line names. A line waits two seconds for earlier ones, so a cluster that hangs
 /// delays no other; a cluster that fails is named.
 pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
@@ -40,7 +35,12 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         async move { (cluster, run_on_one(stage, choice, out, verb).await) }
     };
     let mut running: FuturesUnordered<_> = choices.into_iter().map(ask).collect();
-    let mut merger = LineMerger::new(&stage.out, wants_json(verb));
+    let mut merger = LineMerger {
+        out: &stage.out,
+        json: wants_json(verb),
+        clock: Clock::tokio(),
+        waiting: ReorderBuffer::default(),
+    };
     let mut ticks = tokio::time::interval(TICK);
     let mut deadline = None;
     loop {
@@ -124,11 +124,7 @@ struct LineMerger<'a> {
     waiting: ReorderBuffer<String>,
 }
 
-impl<'a> LineMerger<'a> {
-    fn new(out: &'a Out, json: bool) -> Self {
-        Self { out, json, clock: Clock::tokio(), waiting: ReorderBuffer::default() }
-    }
-
+impl LineMerger<'_> {
     fn take(&mut self, line: MergedLine) {
         match line {
             MergedLine::Output(at, text) => self.waiting.push(at, text, self.clock.now()),

@@ -104,7 +104,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
         one if stage.common.names_several() && several_clusters::reads_each(&one) => {
             Box::pin(several_clusters::run(&stage, &one)).await
         }
-        one if stage.common.names_several() && merged_lines::merges(&one) => {
+        one if stage.common.names_several() && matches!(one, Verb::Logs(_) | Verb::Events(_)) => {
             Box::pin(merged_lines::run(&stage, &one)).await
         }
         one => Box::pin(verb(&stage, one)).await,
@@ -134,7 +134,7 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Status { group, ask, json } => status::run(stage, group.as_deref(), ask, json).await,
         Verb::Logs(args) => Box::pin(logs::run(stage, &args)).await,
         Verb::Where(asked) => Box::pin(image_search::run(stage, &asked)).await,
-        Verb::Why(asked) => why::run(stage, &asked.target, asked.json).await,
+        Verb::Why { target, json } => why::run(stage, &target, json).await,
         Verb::Outdated(asked) => Box::pin(images::outdated::run(stage, &asked)).await,
         Verb::Keep(asked) => Box::pin(images::keep::run(stage, &asked)).await,
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
@@ -173,8 +173,8 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         }
         Verb::Inspect(asked) => Box::pin(inspect::run(stage, &asked)).await,
         Verb::Config { verb, json } => config::run(stage, verb, json),
-        Verb::Keys(asked) => config::keys(stage, &asked),
-        Verb::Completions(asked) => completion::print_script(&stage.out, asked.shell),
+        Verb::Keys { keymap, json } => config::keys(stage, keymap.as_deref(), json),
+        Verb::Completions { shell } => completion::print_script(&stage.out, shell),
         Verb::Man => completion::print_manual(&stage.out),
         Verb::Sim(asked) => sim::run(&asked).await,
         Verb::Journal { verb: JournalVerb::Check { json } } => journal::check(stage, json).await,
@@ -189,9 +189,7 @@ async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
 
 async fn console(stage: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
     let parts = ConsoleSetup { record, ..console_clusters::console_setup(stage)? };
-    crate::console::console(parts).await.map(|()| Exit::Done).map_err(|error| Failure {
-        message: error.to_string(),
-        hint: "use `pinnace status` or another verb: they need no terminal".into(),
-        exit: Exit::Usage,
-    })
+    let shown = crate::console::console(parts).await;
+    shown.map_err(|error| usage(error.to_string(), "use `pinnace status` or another verb: they need no terminal"))?;
+    Ok(Exit::Done)
 }

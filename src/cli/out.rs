@@ -32,9 +32,7 @@ pub enum Out {
 /// The lines of one of several clusters, on their way to be merged.
 #[derive(Clone, Debug)]
 pub struct ClusterLines {
-    /// The name of the cluster.
     pub cluster: String,
-    /// The receiver.
     pub lines: UnboundedSender<MergedLine>,
 }
 
@@ -58,19 +56,11 @@ impl Out {
 
     /// Prints a line of a stream that may have no end, about this time; returns false once nobody reads it.
     pub fn stream_line(&self, at: Option<Time>, text: &str) -> bool {
-        match self {
-            Self::Standard => {
-                self.line(text);
-                standard_output::is_open()
-            }
-            Self::Merged(to) => {
-                to.lines.send(MergedLine::Output(at, format!("{}  {text}", clean(&to.cluster)))).is_ok()
-            }
-            Self::Kept(_) => {
-                self.line(text);
-                true
-            }
+        if let Self::Merged(to) = self {
+            return to.lines.send(MergedLine::Output(at, format!("{}  {text}", clean(&to.cluster)))).is_ok();
         }
+        self.line(text);
+        !matches!(self, Self::Standard) || standard_output::is_open()
     }
 
     /// Prints a value as JSON on one line of a stream, like [`Out::stream_line`].
@@ -148,20 +138,12 @@ impl Out {
         self.line(&broken(text, room, indent));
     }
 
-    /// Returns whether the output may have colours.
-    fn has_colour(&self) -> bool {
-        matches!(self, Self::Standard)
+    /// Returns a text in the colour of an SGR code, if the output may have colours.
+    fn painted(&self, code: &str, text: &str) -> String {
+        let has_colour = matches!(self, Self::Standard)
             && std::io::stdout().is_terminal()
-            && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-    }
-
-    fn painted(&self, severity: Severity) -> String {
-        let (word, code) = match severity {
-            Severity::Error => ("error", "31;1"),
-            Severity::Warning => ("warning", "33"),
-            Severity::Info => ("info", "2"),
-        };
-        if self.has_colour() { format!("\x1b[{code}m{word}\x1b[0m") } else { word.to_owned() }
+            && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+        if has_colour { format!("\x1b[{code}m{text}\x1b[0m") } else { text.to_owned() }
     }
 
     /// Prints findings in their order, each with its hint.
@@ -172,11 +154,12 @@ impl Out {
     /// Prints findings like [`Self::findings`], each sentence by `print`.
     pub(super) fn findings_by<'a>(&self, print: fn(&Self, usize, &str), findings: impl Iterator<Item = &'a Finding>) {
         for Finding { severity, code, subject, message, hint, .. } in findings {
-            print(
-                self,
-                2,
-                &format!("{} {}: {}: {}", self.painted(*severity), clean(code), clean(subject), clean(message)),
-            );
+            let severity = match severity {
+                Severity::Error => self.painted("31;1", "error"),
+                Severity::Warning => self.painted("33", "warning"),
+                Severity::Info => self.painted("2", "info"),
+            };
+            print(self, 2, &format!("{severity} {}: {}: {}", clean(code), clean(subject), clean(message)));
             if !hint.is_empty() {
                 print(self, 4, &format!("  hint: {}", clean(hint)));
             }
@@ -190,16 +173,14 @@ impl Out {
             let keys: Vec<String> = section.lines.iter().map(|line| cut(&clean(&line.key))).collect();
             let wide = keys.iter().map(|key| key.chars().count()).max().unwrap_or(0);
             for (key, LabelledLine { text, tone, .. }) in keys.iter().zip(&section.lines) {
-                let code = match tone {
-                    LineTone::Bad => "31;1",
-                    LineTone::Warn => "33",
-                    LineTone::Good => "32",
-                    LineTone::Quiet => "2",
-                    LineTone::Plain => "",
-                };
                 let text = clean(text);
-                let painted = self.has_colour() && !code.is_empty();
-                let text = if painted { format!("\x1b[{code}m{text}\x1b[0m") } else { text };
+                let text = match tone {
+                    LineTone::Bad => self.painted("31;1", &text),
+                    LineTone::Warn => self.painted("33", &text),
+                    LineTone::Good => self.painted("32", &text),
+                    LineTone::Quiet => self.painted("2", &text),
+                    LineTone::Plain => text,
+                };
                 let gap = " ".repeat(wide - key.chars().count() + if wide == 0 { 0 } else { 2 });
                 self.line(format!("  {key}{gap}{text}").trim_end());
             }

@@ -21,7 +21,7 @@ pub fn reads_each(verb: &Verb) -> bool {
         Verb::Journal { verb } => matches!(verb, JournalVerb::Check { .. }),
         Verb::Status { .. }
         | Verb::Report(_)
-        | Verb::Why(_)
+        | Verb::Why { .. }
         | Verb::History { .. }
         | Verb::Outdated(_)
         | Verb::Keep(_) => true,
@@ -29,14 +29,14 @@ pub fn reads_each(verb: &Verb) -> bool {
     }
 }
 
-/// Returns whether the output of a verb is JSON.
 pub fn wants_json(verb: &Verb) -> bool {
     match verb {
-        Verb::Pins { json, .. } | Verb::Check { json, .. } | Verb::Status { json, .. } | Verb::History { json, .. } => {
-            *json
-        }
-        Verb::Journal { verb: JournalVerb::Check { json } } => *json,
-        Verb::Why(asked) => asked.json,
+        Verb::Pins { json, .. }
+        | Verb::Check { json, .. }
+        | Verb::Status { json, .. }
+        | Verb::History { json, .. }
+        | Verb::Why { json, .. }
+        | Verb::Journal { verb: JournalVerb::Check { json } } => *json,
         Verb::Outdated(asked) | Verb::Keep(asked) => asked.json,
         Verb::Logs(asked) => asked.json,
         Verb::Events(asked) => asked.json,

@@ -7,6 +7,7 @@ use super::messages::notice;
 use pinnace_core::finding::Severity;
 use pinnace_core::name_list::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};
+use pinnace_tui::msg::Msg;
 
 impl EffectRunner {
     /// Keeps a copied text in a file: a terminal may drop what is sent to its clipboard without saying so.
@@ -15,18 +16,11 @@ impl EffectRunner {
         self.handle.spawn_blocking(move || {
             let Some(state) = state else { return };
             let path = state.join("copied.txt");
-            let count = text.chars().count();
             inbox.send(match private_folder(&state).and_then(|()| replace(&path, &text)) {
-                Ok(()) => notice(
-                    Severity::Info,
-                    format!("{count} characters sent to the terminal's clipboard"),
-                    format!("also in {}", path.display()),
-                ),
-                Err(error) => notice(
-                    Severity::Warning,
-                    format!("{count} characters sent to the terminal's clipboard; not kept in a file: {error}"),
-                    String::new(),
-                ),
+                Ok(()) => Msg::CopyKept(path.display().to_string()),
+                Err(error) => {
+                    notice(Severity::Warning, format!("copied, but not kept in a file: {error}"), String::new())
+                }
             });
         });
     }

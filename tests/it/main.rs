@@ -1,5 +1,7 @@
 //! The integration tests of pinnace.
 #![cfg(test)]
+// The proof that a whole change is `Send` nests deeply.
+#![recursion_limit = "256"]
 
 mod changes;
 mod connections;

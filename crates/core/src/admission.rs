@@ -171,7 +171,6 @@ pub struct Takeover {
 }
 
 impl Admitted {
-    /// Returns the plan of the change.
     pub fn plan(&self) -> &Plan {
         &self.plan
     }

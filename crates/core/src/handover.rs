@@ -7,8 +7,9 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::export;
-use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned};
-use crate::journal::{ChangeState, ExternalEventKind, GroupHistory, StepState, operator_name};
+use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, GroupHistory, StepState, operator_name};
+use crate::name_list::join_names;
 use crate::plan::Scope;
 use crate::registry::FactQuery;
 use crate::sanitize::{clean, cut};
@@ -53,12 +54,36 @@ pub struct Handover {
     pub wrong: Vec<String>,
     /// What changed or happened, the oldest first.
     pub changed: Vec<String>,
+    /// The weight of each item of `changed`.
+    #[serde(skip)]
+    weights: Vec<Weight>,
     pub rolled_back: Vec<String>,
     /// What is held, drained or not yet permanent.
     pub open: Vec<String>,
     pub unwatched: Vec<String>,
     /// The last lines of services by name, if they were asked for.
     pub logs: BTreeMap<String, Vec<String>>,
+}
+
+/// The order in which items are left out when too much has happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    /// A service or a registry was in trouble.
+    Trouble,
+    /// A node or a service changed without pinnace.
+    Event,
+    /// It has an operator and a reason.
+    Change,
+}
+
+impl Weight {
+    fn of(entry: &TimelineEntry<'_>) -> Self {
+        match entry {
+            TimelineEntry::Change(_) => Self::Change,
+            TimelineEntry::Event(event) if !event.is_incident() => Self::Event,
+            _ => Self::Trouble,
+        }
+    }
 }
 
 /// A group, or a part of it; `None` for the whole cluster.
@@ -73,11 +98,8 @@ fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Se
 
 /// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
 pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
-    let unread = world.histories().flat_map(|history| {
-        history.newest_first().filter(move |entry| entry.record.is_none() && !history.is_gone(entry))
-    });
-    let recent = unread.filter(|entry| TimelineEntry::Change(entry).at() >= Some(period.since));
-    recent.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
+    let is_recent = |entry: &&ChangeEntry| TimelineEntry::Change(entry).at() >= Some(period.since);
+    world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
 }
 
 /// Lists the services that need attention, the worst first.
@@ -101,6 +123,7 @@ impl Handover {
             until: period.now,
             wrong: wrong(world, only, period),
             changed: Vec::new(),
+            weights: Vec::new(),
             rolled_back: Vec::new(),
             open: open(world, only, period),
             unwatched: Vec::new(),
@@ -126,11 +149,21 @@ impl Handover {
                 }
                 entry => {
                     all.changed.push(happened(episode, period));
-                    all.rolled_back.extend(all.changed.last().filter(|_| went_back(&entry)).cloned());
+                    all.weights.push(Weight::of(&entry));
+                    let line = all.changed.last().filter(|_| went_back(&entry));
+                    all.rolled_back.extend(line.map(|line| format!("{line}{}", steps_back(&entry))));
                 }
             }
         }
         all
+    }
+
+    /// Returns the items of `changed` that have room, in their order: the heaviest, and of equal ones the newest.
+    fn weightiest(&self) -> Vec<String> {
+        let mut ranked: Vec<(Weight, usize)> = self.weights.iter().copied().zip(0..).collect();
+        ranked.sort_unstable();
+        let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
+        kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
     }
 
     /// Writes it as Markdown; `offset` is that of the clock.
@@ -144,31 +177,28 @@ impl Handover {
         };
         let mut text =
             format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+        let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
+        let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
         let sections = [
-            ("Wrong now", &self.wrong, "Nothing.", false),
-            ("What happened", &self.changed, "Nothing that is known.", true),
-            ("Rolled back", &self.rolled_back, "", true),
-            ("Still open", &self.open, "", false),
-            ("Not watched from this machine", &self.unwatched, "", true),
+            ("Wrong now", &self.wrong, first(&self.wrong), "Nothing."),
+            ("What happened", &self.changed, self.weightiest(), "Nothing that is known."),
+            ("Rolled back", &self.rolled_back, newest(&self.rolled_back), ""),
+            ("Still open", &self.open, first(&self.open), ""),
+            ("Not watched from this machine", &self.unwatched, newest(&self.unwatched), ""),
         ];
-        for (title, items, none, is_by_time) in sections {
+        for (title, items, shown, none) in sections {
             if items.is_empty() && none.is_empty() {
                 continue;
             }
             let _ = writeln!(text, "\n## {title}\n");
-            let more = items.len().saturating_sub(ITEMS);
-            let shown = if is_by_time { &items[more..] } else { &items[..items.len() - more] };
+            let more = items.len() - shown.len();
             for item in shown {
-                let _ = writeln!(text, "- {}", plain(&cut(item.clone(), LENGTH)));
+                let _ = writeln!(text, "- {}", plain(&cut(item, LENGTH)));
             }
             let _ = match more {
                 _ if items.is_empty() => writeln!(text, "{none}"),
                 0 => Ok(()),
-                _ => writeln!(
-                    text,
-                    "- and {more} {}; `pinnace report --json` has all",
-                    if is_by_time { "earlier" } else { "more" }
-                ),
+                _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
             };
         }
         for (service, lines) in &self.logs {
@@ -263,6 +293,17 @@ fn went_back(entry: &TimelineEntry<'_>) -> bool {
         TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
         TimelineEntry::Gap(_) => false,
     }
+}
+
+/// Names what a change took back itself: it may not have reached the rest.
+fn steps_back(entry: &TimelineEntry<'_>) -> String {
+    let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
+        return String::new();
+    };
+    let steps = record.plan.steps.iter().zip(&change.slot.labels.units);
+    let back: Vec<&str> =
+        steps.filter(|(_, state)| **state == StepState::RolledBack).map(|(step, _)| step.name.as_str()).collect();
+    if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
 }
 
 fn happened(episode: &Episode<'_>, period: Period) -> String {

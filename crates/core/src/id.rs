@@ -15,7 +15,6 @@ macro_rules! id_type {
         pub struct $name(ArcStr);
 
         impl $name {
-            /// Returns the id as text.
             pub fn as_str(&self) -> &str {
                 &self.0
             }

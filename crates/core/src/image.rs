@@ -17,8 +17,7 @@ impl Digest {
     /// Parses a digest; `None` for anything but `sha256:` and 64 lower-case hexadecimal digits.
     pub fn parse(text: &str) -> Option<Self> {
         let hex = text.strip_prefix("sha256:")?;
-        let good = hex.len() == 64 && hex.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b));
-        good.then(|| Self(text.to_owned()))
+        (hex.len() == 64 && is_hex(hex)).then(|| Self(text.to_owned()))
     }
 
     /// Returns the whole text, `sha256:…`.
@@ -99,7 +98,6 @@ impl fmt::Display for Platform {
 pub struct RefError {
     /// The byte offset of the mistake in the text.
     pub at: usize,
-    /// The problem at this position.
     pub message: String,
 }
 
@@ -116,9 +114,7 @@ pub struct ImageRef {
     /// The repository's path at that registry (`pgedge/pgedge-postgres`); `nginx` at Docker Hub becomes
     /// `library/nginx`.
     pub path: String,
-    /// The tag, if written.
     pub tag: Option<String>,
-    /// The digest, if written.
     pub digest: Option<Digest>,
 }
 
@@ -162,13 +158,13 @@ impl ImageRef {
 
     /// Returns whether this is the id of an image, as `docker images` shows it or whole. No registry knows ids.
     pub fn is_id(&self) -> bool {
-        is_id(&self.text)
+        let hex = self.text.strip_prefix("sha256:").unwrap_or(&self.text);
+        matches!(hex.len(), 12 | 64) && is_hex(hex)
     }
 
     /// Returns the text without tag and digest, as written.
     pub fn repository(&self) -> &str {
-        let name = self.text.split('@').next().unwrap_or_default();
-        split_tag(name).0
+        split_tag(self.without_digest()).0
     }
 
     /// Returns the canonical name of the repository, the same for each way to write it: `docker.io/library/nginx`.
@@ -178,8 +174,7 @@ impl ImageRef {
 
     /// Returns the reference with this digest; the tag stays, for readers only: `repo:tag@sha256:…`.
     pub fn pinned(&self, digest: &Digest) -> String {
-        let name = self.text.split('@').next().unwrap_or_default();
-        format!("{name}@{digest}")
+        format!("{}@{digest}", self.without_digest())
     }
 
     /// Returns the repository with this digest and without a tag, the key for queries about an image.
@@ -196,9 +191,8 @@ impl ImageRef {
         }
     }
 
-    /// Returns the text without its digest.
     pub fn without_digest(&self) -> &str {
-        self.text.split('@').next().unwrap_or_default()
+        without_digest(&self.text)
     }
 
     /// Returns the tag, or `latest` if none is written, as Docker does.
@@ -253,6 +247,10 @@ pub fn apart(one: &str, other: &str) -> (String, String) {
     (with(one), with(other))
 }
 
+pub(crate) fn without_digest(image: &str) -> &str {
+    image.split('@').next().unwrap_or_default()
+}
+
 /// Returns the digest in an image text, if it has one.
 pub fn digest_of(text: &str) -> Option<Digest> {
     Digest::parse(text.rsplit_once('@')?.1)
@@ -267,7 +265,7 @@ pub fn same(one: &str, other: &str) -> bool {
 
 /// Returns whether a text names an image that something reports: by digest, or by tag if the text has no digest.
 pub(crate) fn is_named(text: &str, reported: &str) -> bool {
-    same(text, reported) || (digest_of(text).is_none() && reported.split('@').next() == Some(text))
+    same(text, reported) || (digest_of(text).is_none() && without_digest(reported) == text)
 }
 
 /// Returns whether two references have the same repository, tag and digest, whichever way each is written: a change from
@@ -308,7 +306,6 @@ const LONGEST_TAG: usize = 128;
 
 type Check = Result<(), (usize, &'static str)>;
 
-/// Splits a name into repository and tag.
 pub(crate) fn split_tag(name: &str) -> (&str, Option<&str>) {
     match name.rsplit_once(':') {
         Some((left, right)) if !right.contains('/') => (left, Some(right)),
@@ -329,7 +326,6 @@ pub(crate) fn split_host(name: &str) -> (Option<&str>, &str, usize) {
     }
 }
 
-/// Checks a registry's host and port.
 pub(crate) fn check_host(host: &str) -> Check {
     let (name, port) = match host.strip_prefix('[').map(|rest| rest.split_once(']')) {
         Some(Some((address, port))) => {
@@ -371,7 +367,6 @@ pub(crate) fn check_host(host: &str) -> Check {
     Ok(())
 }
 
-/// Checks a repository's path.
 pub(crate) fn check_path(path: &str) -> Check {
     let mut start = 0;
     for part in path.split('/') {
@@ -420,13 +415,8 @@ fn bad_separator(part: &str) -> Option<usize> {
     None
 }
 
-fn is_hex(text: &str) -> bool {
+pub(crate) fn is_hex(text: &str) -> bool {
     text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
-}
-
-fn is_id(text: &str) -> bool {
-    let hex = text.strip_prefix("sha256:").unwrap_or(text);
-    matches!(hex.len(), 12 | 64) && is_hex(hex)
 }
 
 /// Names what was copied along with a reference.
@@ -443,7 +433,6 @@ fn check_pasted(text: &str) -> Result<(), (usize, String)> {
     }
 }
 
-/// Checks the characters and the length of a tag.
 pub(crate) fn check_tag(tag: &str) -> Check {
     if tag.is_empty() {
         return Err((0, "the tag after `:` is empty"));

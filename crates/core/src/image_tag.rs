@@ -3,6 +3,8 @@
 use std::cmp::Ordering;
 use std::fmt;
 
+use crate::image::is_hex;
+
 /// A version, compared number by number: 17.10 is newer than 17.9.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Version(Vec<u64>);
@@ -127,7 +129,6 @@ impl TagMutability {
 pub fn constancy(tag: &str) -> TagMutability {
     use TagMutability::{Floating, Immutable};
     let last = tag.rsplit('-').next().unwrap_or(tag);
-    let is_hex = |text: &str| text.bytes().all(|b| b.is_ascii_digit() || (b'a'..=b'f').contains(&b));
     let is_date = last.len() == 8 && number(last).is_some_and(|date| (19_700_101..=29_991_231).contains(&date));
     let is_commit = (7..=40).contains(&last.len()) && is_hex(last) && last.bytes().any(|b| b.is_ascii_digit());
     if is_date {
@@ -158,11 +159,8 @@ pub fn constancy(tag: &str) -> TagMutability {
 /// commit or build number are left out: `17-spock5-standard`, `16-alpine`.
 pub(crate) fn family(tag: &str) -> String {
     if let Some(tag) = PgEdgeTag::parse(tag) {
-        let variant = tag
-            .rest
-            .rsplit_once('-')
-            .filter(|(_, build)| number(build).is_some())
-            .map_or(tag.rest.as_str(), |(it, _)| it);
+        let numbered = tag.rest.rsplit_once('-').filter(|_| tag.build().is_some());
+        let variant = numbered.map_or(tag.rest.as_str(), |(variant, _)| variant);
         return format!("{}-spock{}-{variant}", tag.postgres.major(), tag.spock.major());
     }
     let mut parts: Vec<String> = tag.split('-').map(str::to_owned).collect();

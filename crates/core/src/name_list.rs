@@ -9,6 +9,11 @@ pub fn join_names<S: AsRef<str>>(names: &[S], most: usize) -> String {
     }
 }
 
+/// Returns a count with its noun: `1 layer`, `3 layers`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {}", plural(count, noun))
+}
+
 /// Returns the noun in the form for the count: `warning` for 1, otherwise `warnings`.
 pub fn plural(count: usize, noun: &str) -> String {
     if count == 1 { noun.to_owned() } else { format!("{noun}s") }

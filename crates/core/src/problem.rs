@@ -10,7 +10,6 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// Creates a problem.
     pub fn new(why: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { why: why.into(), hint: hint.into() }
     }

@@ -7,7 +7,6 @@ use std::fmt;
 pub struct Redacted(String);
 
 impl Redacted {
-    /// Wraps a secret text.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }

@@ -59,8 +59,7 @@ pub fn quoted_path(path: &std::path::Path) -> String {
 pub fn cut(mut text: String, most: usize) -> String {
     let all = text.len();
     if all > most {
-        let end = (0..=most).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
-        text.truncate(end);
+        text.truncate(text.floor_char_boundary(most));
         text.shrink_to_fit();
         let _ = write!(text, "… ({} in all)", size(all as u64));
     }

@@ -63,7 +63,6 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
     decode_exactly(bytes).map(|(text, _)| tidy(text))
 }
 
-/// How a text was saved.
 #[derive(Clone, Copy, Debug)]
 pub struct Encoding(Option<fn(u16) -> [u8; 2]>);
 

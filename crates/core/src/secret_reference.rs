@@ -19,10 +19,8 @@ impl SecretKind {
     }
 }
 
-/// A spec's reference to a secret or a config.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SecretReference {
-    /// Secret or config.
     pub kind: SecretKind,
     /// The id, which decides: a new secret with the name of a removed one does not take its place.
     pub id: String,

@@ -37,7 +37,6 @@ pub enum NameMatchError {
 }
 
 impl NameMatchError {
-    /// Returns the hint for the operator.
     pub fn hint(&self) -> String {
         match self {
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {

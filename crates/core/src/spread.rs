@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::name_list::{join_names, plural};
+use crate::name_list::{counted, join_names};
 use crate::plan::{Goal, RedeployImage, Scope};
 use crate::sanitize::clean;
 use crate::swarm::{Database, GroupKey, HealthState, Node, OwnTasks, Service, ServiceMode};
@@ -48,8 +48,7 @@ impl UnevenSpread {
 
     /// Counts the services: `3 services`.
     pub fn counted(&self) -> String {
-        let count = self.services.values().map(BTreeSet::len).sum();
-        format!("{count} {}", plural(count, "service"))
+        counted(self.services.values().map(BTreeSet::len).sum(), "service")
     }
 
     /// Returns the words beside the key that plans the redeploys.

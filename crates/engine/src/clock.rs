@@ -23,7 +23,6 @@ fn later(time: Time, by: Duration) -> Time {
     Time(time.0.saturating_add(i64::try_from(by.as_millis()).unwrap_or(i64::MAX)))
 }
 
-/// The clock of a cluster.
 #[derive(Clone, Copy, Debug)]
 pub enum Clock {
     Machine,

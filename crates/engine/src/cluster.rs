@@ -29,7 +29,6 @@ pub struct Cluster {
     pub journal: Journal,
     /// The resolver of image references into facts.
     pub(crate) resolver: Arc<EngineFallbackResolver>,
-    /// The source of the version manifest.
     pub(crate) versions: VersionManifestLoader,
     /// How the control plane of its databases is reached, if that is configured.
     pub(crate) control_plane: Option<ControlPlaneSettings>,
@@ -73,13 +72,11 @@ impl Cluster {
         Self { journal: Journal::on_disk(self.docker.clone(), state), ..self }
     }
 
-    /// Sets how pgEdge's control plane is reached.
     #[must_use]
     pub fn with_control_plane(self, settings: Option<&ControlPlaneSettings>) -> Self {
         Self { control_plane: settings.cloned(), ..self }
     }
 
-    /// Sets the source of the version manifest.
     #[must_use]
     pub fn with_versions(self, versions: VersionManifestLoader) -> Self {
         Self { versions, ..self }
@@ -103,7 +100,6 @@ impl Cluster {
         Some(LocalLog::new(folder, swarm, self.docker.is_read_only()))
     }
 
-    /// Returns the operator's credentials.
     pub fn credentials(&self) -> &CredentialStore {
         &self.registries.credentials
     }
@@ -111,11 +107,6 @@ impl Cluster {
     /// Uses these credentials for a registry from now on, in memory and for this process only.
     pub async fn login(&self, host: &str, user: String, password: Redacted) {
         self.registry().await.login(host, RegistryCredential::Basic { user, password });
-    }
-
-    /// Marks the version manifest to be read again the next time it is needed.
-    pub(crate) fn forget_versions(&self) {
-        self.versions.forget();
     }
 
     /// Asks a registry, by its host, whether it answers; without credentials.

@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 use crate::credentials::Redacted;
 use crate::docker::DockerError;
 use crate::observe::histories_of;
-use crate::registry::LayerLimits;
+use crate::registry::{LayerLimits, RegistryClient};
 use pinnace_core::check;
 use pinnace_core::image::ImageRef;
 use pinnace_core::pins::PinDoc;
@@ -38,7 +38,6 @@ const PATIENCE_WITH_TAG: Duration = Duration::from_secs(20);
 /// before.
 const ROUNDS: usize = 12;
 
-/// The answer to queries.
 pub(crate) enum Answer {
     /// What the swarm said, for the world.
     Observed(Vec<Observation>),
@@ -242,39 +241,35 @@ impl Cluster {
         Checkup::new(&found.test, found.last, &found.variables)
     }
 
-    /// Reads the details of an image, given as `repository@digest`.
-    async fn image_info(&self, text: &str) -> Fact<Arc<ImageInfo>> {
+    /// Asks the registries about the reference in a text.
+    async fn ask_registry<T>(
+        &self,
+        text: &str,
+        ask: impl AsyncFnOnce(&RegistryClient, &ImageRef) -> Result<T, LookupError>,
+    ) -> Fact<T> {
         let answer = match ImageRef::parse(text) {
-            Ok(image) => self.registry().await.image_info(&image).await.map(Arc::new),
+            Ok(image) => ask(self.registry().await, &image).await,
             Err(error) => Err(LookupError::Other(error.to_string())),
         };
         self.learned(answer, FactSource::Registry)
     }
 
+    /// Reads the details of an image, given as `repository@digest`.
+    async fn image_info(&self, text: &str) -> Fact<Arc<ImageInfo>> {
+        self.ask_registry(text, async |registry, image| registry.image_info(image).await.map(Arc::new)).await
+    }
+
     async fn digest(&self, text: &str) -> Fact<pinnace_core::image::Digest> {
-        let answer = match ImageRef::parse(text) {
-            Ok(image) => self.registry().await.digest(&image).await,
-            Err(error) => Err(LookupError::Other(error.to_string())),
-        };
-        self.learned(answer, FactSource::Registry)
+        self.ask_registry(text, async |registry, image| registry.digest(image).await).await
     }
 
     /// Lists the packages of an image, given as `repository@digest`.
     async fn packages(&self, text: &str) -> Fact<Arc<PackageList>> {
-        let answer = match ImageRef::parse(text) {
-            Ok(image) => self.registry().await.packages(&image).await.map(Arc::new),
-            Err(error) => Err(LookupError::Other(error.to_string())),
-        };
-        self.learned(answer, FactSource::Registry)
+        self.ask_registry(text, async |registry, image| registry.packages(image).await.map(Arc::new)).await
     }
 
-    /// Lists the tags of a repository.
     pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
-        let answer = match ImageRef::parse(text) {
-            Ok(image) => self.registry().await.tags(&image).await.map(Arc::new),
-            Err(error) => Err(LookupError::Other(error.to_string())),
-        };
-        self.learned(answer, FactSource::Registry)
+        self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await
     }
 
     /// Asks the engine what a reference names, which is what the nodes would get.
@@ -317,9 +312,7 @@ impl Cluster {
     pub async fn image(&self, text: &str) -> Fact<ResolvedImage> {
         let image = match ImageRef::parse(text) {
             Ok(image) => image,
-            Err(error) => {
-                return Fact::Failed { why: LookupError::Other(error.to_string()), at: self.docker.clock().now() };
-            }
+            Err(error) => return self.learned(Err(LookupError::Other(error.to_string())), FactSource::Registry),
         };
         let patience = if image.digest.is_some() { PATIENCE_WITH_DIGEST } else { PATIENCE_WITH_TAG };
         let cluster = self.clone();
@@ -337,7 +330,7 @@ impl Cluster {
     async fn resolve(&self, image: &ImageRef) -> Fact<ResolvedImage> {
         let distribution = |image: ImageRef| async move { self.by_engine(&image).await };
         let clock = self.docker.clock();
-        self.resolver.image(image, self.registry().await, Some(distribution), || clock.now()).await
+        self.resolver.image(image, self.registry().await, distribution, || clock.now()).await
     }
 
     async fn by_engine(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {

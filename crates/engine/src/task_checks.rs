@@ -13,7 +13,7 @@ use pinnace_core::swarm::Node;
 use pinnace_core::time::Time;
 
 use crate::cluster::Cluster;
-use crate::docker::{Container, Job, LogRange, LogTarget, TaskFilter, base_url};
+use crate::docker::{Container, Job, LogRange, LogTarget, base_url};
 
 /// The time limit of one probe, and of one log.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -120,11 +120,8 @@ impl Cluster {
     /// Compares the new tasks of a held step with the old ones, without any side effect; `answers` are those of a probe.
     pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
         let (docker, now) = (&self.docker, self.docker.clock().now());
-        let (revision, tasks) = tokio::try_join!(
-            docker.get_for_update(&step.service),
-            docker.tasks(TaskFilter::History(std::slice::from_ref(&step.service)))
-        )
-        .ok()?;
+        let (revision, tasks) =
+            tokio::try_join!(docker.get_for_update(&step.service), docker.tasks_of(&step.service)).ok()?;
         let ((mut sides, since), mut last_lines) = (Side::both(&revision.service, &tasks, now), None);
         for (side, answers) in sides.iter_mut().zip(answers) {
             let sampled = side.running.iter().take(SAMPLED).filter(|_| revision.service.unreadable_log.is_none());

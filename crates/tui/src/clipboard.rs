@@ -1,25 +1,28 @@
 //! Texts for the clipboard of the operator's terminal.
 
-use crate::prompts::Copyable;
 use pinnace_core::finding::Severity;
 use pinnace_core::sanitize;
 
 use crate::model::Model;
 use crate::msg::Effect;
 
-/// Sends a text to the terminal's clipboard and shows it in a notice.
+const SENT: &str = "sent to the terminal's clipboard";
+
+/// Sends a text to the clipboard and shows it in a notice.
 pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
-    model.say(Severity::Info, format!("sent to the terminal's clipboard: {text}"), "");
-    effects.push(copied(text));
+    copy_named(model, text, text, "", effects);
 }
 
-/// Returns the effect that copies a text, without anything that the terminal would obey into which it is pasted.
-pub(crate) fn copied(text: &str) -> Effect {
-    Effect::Copy(sanitize::lines(text))
+/// Sends a text to the clipboard, and says `what` it is. Anything that a terminal would obey on pasting is left out.
+pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, effects: &mut Vec<Effect>) {
+    model.say(Severity::Info, format!("{SENT}: {what}"), hint);
+    effects.push(Effect::Copy(sanitize::lines(text)));
 }
 
-/// Sends a text to the terminal's clipboard, and says what it is.
-pub(crate) fn copy_named(model: &mut Model, text: &Copyable, effects: &mut Vec<Effect>) {
-    model.say(Severity::Info, format!("sent to the terminal's clipboard: {}", text.what), "");
-    effects.push(copied(&text.text));
+/// Adds the file that has the text to the notice of a copy, if that is still shown.
+pub(crate) fn note_file(model: &mut Model, path: &str) {
+    let Some(mut notice) = model.notice.take_if(|notice| notice.text.starts_with(SENT)) else { return };
+    model.messages.pop_back_if(|last| last.text == notice.text);
+    notice.hint = format!("{}{}also in {path}", notice.hint, if notice.hint.is_empty() { "" } else { "; " });
+    model.note(notice);
 }

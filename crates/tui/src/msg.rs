@@ -159,6 +159,8 @@ pub enum Msg {
     },
     /// A notice for the operator.
     Notice(Notice),
+    /// The path of the file in which the text that was copied last is kept.
+    CopyKept(String),
 }
 
 /// A request to the runtime; its answer, if any, is a [`Msg`].

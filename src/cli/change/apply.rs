@@ -4,6 +4,7 @@ use super::{plan_text, progress_text};
 use std::path::Path;
 use std::time::Duration;
 
+use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
@@ -13,7 +14,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::admission::{Admitted, Need};
-use pinnace_core::change::{OnFailure, OperatorCommand, Progress, SentCommand, StepPhase};
+use pinnace_core::change::{OnFailure, OperatorCommand, Progress, SentCommand};
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{
@@ -24,7 +25,6 @@ use pinnace_core::sanitize::quoted;
 use pinnace_core::selector;
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::time::Time;
 use pinnace_core::world::World;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
@@ -60,8 +60,7 @@ pub async fn apply(
         }
         drawn
     } else {
-        let target = selector::target(&world, group)?;
-        super::wish::plan(&session, &mut world, target, wish, ways).await?
+        super::plan::of_wish(&session, &mut world, group, wish, ways).await?
     };
     if dry_run {
         return drawn.show(&session, None, how.settle, json);
@@ -127,7 +126,7 @@ pub async fn carry_out(
     }
     if plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         if json {
-            session.out.json(&serde_json::json!({ "plan": plan, "outcome": "nothing-to-do" }));
+            session.out.json(&json!({ "plan": plan, "outcome": "nothing-to-do" }));
         }
         return Ok(Exit::Done);
     }
@@ -136,7 +135,7 @@ pub async fn carry_out(
         Err(refusal) => {
             let exit = refusal.report(&session.out);
             if json {
-                session.out.json(&serde_json::json!({ "plan": plan, "outcome": "not-started" }));
+                session.out.json(&json!({ "plan": plan, "outcome": "not-started" }));
             }
             Ok(exit)
         }
@@ -207,12 +206,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let held = progress.held().filter(|_| outcome == RunOutcome::Detached);
     let word = if held.is_some() { "held" } else { label(&outcome) };
     if json {
-        let comparison = held.and_then(|at| progress.steps[at].comparison.as_ref());
-        let units: Vec<_> = progress.letters().iter().map(|step| step.label()).collect();
-        session.out.json(&serde_json::json!({
-            "plan": plan, "outcome": word, "checked": checked(plan, &progress), "comparison": comparison, "units": units, "failures": failures(plan, &progress),
-            "notes": notes(plan, &progress), "steps": steps(plan, &progress)
-        }));
+        session.out.json(&to_json(plan, &progress, word, held));
     } else {
         session.out.line(&format!("{}: {word}", plan.group));
     }
@@ -247,41 +241,26 @@ async fn stop_on_signal(out: Out, orders: mpsc::UnboundedSender<SentCommand>) {
     std::future::pending::<()>().await;
 }
 
-/// Lists the failures with their hints, for JSON.
-fn failures(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let steps = plan.steps.iter().zip(&progress.steps);
-    let failed = steps.filter_map(|(step, progress)| Some((step, progress.failure.as_ref()?)));
-    failed
-        .map(|(step, Problem { why, hint })| serde_json::json!({ "service": step.name, "why": why, "hint": hint }))
-        .collect()
-}
-
-/// Lists what was checked of the steps that were done, for JSON.
-fn checked(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let steps = plan.steps.iter().zip(&progress.steps);
-    steps
-        .filter_map(|(step, progress)| {
-            Some(serde_json::json!({ "service": step.name, "text": progress.checked.as_ref()? }))
-        })
-        .collect()
-}
-
-/// Lists the notes of all steps, for JSON.
-fn notes(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let steps = plan.steps.iter().zip(&progress.steps);
-    let notes = steps.flat_map(|(step, progress)| progress.notes.iter().map(move |note| (step, note)));
-    notes.map(|(step, note)| serde_json::json!({ "service": step.name, "note": note })).collect()
-}
-
-/// Lists the steps of each step's last direction with their durations in seconds, for JSON.
-fn steps(plan: &Plan, progress: &Progress) -> Vec<serde_json::Value> {
-    let units = plan.steps.iter().zip(&progress.steps);
-    let steps = units.flat_map(|(unit, progress)| progress.steps().into_iter().map(move |step| (unit, step)));
-    let told = |(unit, (phase, at, took)): (&Step, (StepPhase, Time, Option<Duration>))| {
-        let seconds = took.map(|took| took.as_secs_f64());
-        serde_json::json!({ "service": unit.name, "step": phase.as_str(), "at": at, "seconds": seconds })
-    };
-    steps.map(told).collect()
+/// Returns the result of a change as JSON; `held` is the step that holds. The phases are those of each step's last direction.
+fn to_json(plan: &Plan, progress: &Progress, outcome: &str, held: Option<usize>) -> Value {
+    let (mut checked, mut failures, mut notes, mut phases) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    for (Step { name, .. }, step) in plan.steps.iter().zip(&progress.steps) {
+        checked.extend(step.checked.iter().map(|text| json!({ "service": name, "text": text })));
+        if let Some(Problem { why, hint }) = &step.failure {
+            failures.push(json!({ "service": name, "why": why, "hint": hint }));
+        }
+        notes.extend(step.notes.iter().map(|note| json!({ "service": name, "note": note })));
+        for (phase, at, took) in step.steps() {
+            let seconds = took.map(|took| took.as_secs_f64());
+            phases.push(json!({ "service": name, "step": phase.as_str(), "at": at, "seconds": seconds }));
+        }
+    }
+    let comparison = held.and_then(|at| progress.steps[at].comparison.as_ref());
+    let units: Vec<_> = progress.letters().iter().map(|step| step.label()).collect();
+    json!({
+        "plan": plan, "outcome": outcome, "checked": checked, "comparison": comparison, "units": units,
+        "failures": failures, "notes": notes, "steps": phases
+    })
 }
 
 fn label(outcome: &RunOutcome) -> &'static str {

@@ -12,4 +12,3 @@ pub(super) mod resume;
 pub(super) mod scale;
 pub(super) mod stack_file;
 mod update;
-mod wish;

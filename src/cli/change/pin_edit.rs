@@ -8,9 +8,8 @@ use crate::cli::connect::session::Session;
 use crate::cli::images::short_digests::whole_reference;
 use crate::cli::{Failure, usage};
 use pinnace_core::check::{first_names, members};
-use pinnace_core::finding::{Finding, gathered};
+use pinnace_core::finding::Finding;
 use pinnace_core::pins::{self, PinScope};
-use pinnace_core::plan::Plan;
 use pinnace_core::plan::Scope;
 use pinnace_core::sanitize::quoted;
 use pinnace_core::selector;
@@ -27,16 +26,6 @@ pub struct EditedPinDoc {
     pub remarks: Vec<Finding>,
     /// The pins that the command line sets or clears by name.
     pub set: BTreeSet<PinScope>,
-}
-
-impl EditedPinDoc {
-    /// Moves the findings into a plan.
-    pub fn remarked(&mut self, plan: &mut Plan) {
-        if !self.remarks.is_empty() {
-            plan.findings.append(&mut self.remarks);
-            plan.findings = gathered(std::mem::take(&mut plan.findings));
-        }
-    }
 }
 
 /// Returns the group's pin document in force with an edit applied.

@@ -2,23 +2,54 @@
 
 use std::path::Path;
 
-use crate::cli::args::PlanArgs;
+use super::planning::PlanWithInput;
+use super::{pin_edit, update};
+use crate::cli::args::{DriftChoice, PlanArgs, WishArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
+use pinnace_core::finding::gathered;
+use pinnace_core::plan::{DriftResolution, Goal};
 use pinnace_core::selector;
+use pinnace_core::world::World;
 
 /// Prints the plan, and saves it to `out` if given; an error among its findings is exit code 1.
 pub async fn run(
     stage: &CliContext,
     group: &str,
-    wish: &crate::cli::args::WishArgs,
+    wish: &WishArgs,
     ways: &PlanArgs,
     out: Option<&Path>,
     json: bool,
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    let target = selector::target(&world, group)?;
-    let drawn = super::wish::plan(&session, &mut world, target, wish, ways).await?;
-    drawn.show(&session, out, None, json)
+    of_wish(&session, &mut world, group, wish, ways).await?.show(&session, out, None, json)
+}
+
+/// Plans what the command line asks for: an edit of the pins, the resolution of drift, or the newest images.
+///
+/// # Errors
+/// If it names something unknown, or the record in force cannot be read.
+pub async fn of_wish(
+    session: &Session,
+    world: &mut World,
+    target: &str,
+    wish: &WishArgs,
+    ways: &PlanArgs,
+) -> Result<PlanWithInput, Failure> {
+    let (group, scope) = selector::target(world, target)?;
+    if let Some(level) = wish.update {
+        return Box::pin(update::plan(session, world, (&group, &scope), level, ways)).await;
+    }
+    if let Some(drift) = wish.drift {
+        let how = if drift == DriftChoice::ToPin { DriftResolution::Back } else { DriftResolution::Accept };
+        return PlanWithInput::up(session, world, Goal::Drift { group, scope, how }, ways).await;
+    }
+    let edited = pin_edit::edited(session, world, (&group, &scope), &wish.edit).await?;
+    let goal = Goal::Pins { group, text: edited.text, set: edited.set };
+    let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
+    if !edited.remarks.is_empty() {
+        drawn.draft.plan.findings = gathered([drawn.draft.plan.findings, edited.remarks].concat());
+    }
+    Ok(drawn)
 }

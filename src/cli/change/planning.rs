@@ -4,10 +4,9 @@ use super::plan_text;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::cli::args::PlanArgs;
-use crate::cli::args::ViaArg;
+use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, Out, usage};
 use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{CredentialPolicy, Goal, PlanDraft, PlanOptions, SavedPlan, UpdateOrderOption, Via, moved};
@@ -21,7 +20,6 @@ use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_tex
 /// A plan with the goal and the options that it was made from.
 pub struct PlanWithInput {
     pub goal: Goal,
-    /// The options that are part of the plan.
     pub options: PlanOptions,
     /// The plan, and the queries that are still open.
     pub draft: PlanDraft,
@@ -74,7 +72,6 @@ impl PlanWithInput {
         Ok(Self { goal, options, draft, freshness })
     }
 
-    /// Returns the request to apply the plan.
     pub fn request(&self) -> Request<'_> {
         Request::Apply { draft: &self.draft, freshness: &self.freshness }
     }
@@ -95,15 +92,14 @@ impl PlanWithInput {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "name another file with `--out`"));
         }
+        let print = |out: &Out| plan_text::print(out, &self.draft.plan, settle(session, seconds), session.is_verbose);
         if out.is_some_and(is_standard_stream) {
             // The output is the saved plan alone.
-            session
-                .out
-                .to_notes(|out| plan_text::print(out, &self.draft.plan, settle(session, seconds), session.is_verbose));
+            session.out.to_notes(print);
         } else if json {
             session.out.json(&self.draft.plan);
         } else {
-            plan_text::print(&session.out, &self.draft.plan, settle(session, seconds), session.is_verbose);
+            print(&session.out);
         }
         let errors = self.draft.plan.count(Severity::Error) > 0;
         if let Some(file) = out {

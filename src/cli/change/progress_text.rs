@@ -17,7 +17,6 @@ use crate::cli::out::{Out, standard_output};
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// The width of the bar.
 const BAR: u64 = 20;
 /// The width of the time before each line.
 const CLOCK: usize = 10;

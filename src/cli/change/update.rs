@@ -33,16 +33,10 @@ pub(super) async fn plan(
         let goal = updates::pinning(world, group, &in_force, images);
         let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
         // A moved tag, or one without a version, shows only in the image that it changes the data.
-        let risks: Vec<&Finding> = drawn
-            .draft
-            .plan
-            .findings
-            .iter()
-            .filter(|one| one.is(Code::MajorJump) || one.is(Code::FamilyChange))
-            .collect();
+        let is_risk = |one: &&Finding| one.is(Code::MajorJump) || one.is(Code::FamilyChange);
         let before = remarks.len();
         for row in &mut rows {
-            let risk = risks.iter().find(|risk| risk.services.contains(&row.name));
+            let risk = drawn.draft.plan.findings.iter().filter(is_risk).find(|risk| risk.services.contains(&row.name));
             let Some((risk, offer)) = risk.zip(row.best(level).cloned()) else { continue };
             remarks.push(left_out(row, format!("{} is left out: {}", offer.tag, risk.message)));
             row.offers.retain(|other| *other != offer);

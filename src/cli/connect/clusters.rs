@@ -81,10 +81,8 @@ pub struct ClusterChoice {
     pub is_unnamed: bool,
 }
 
-/// The way to reach a cluster.
 #[derive(Clone)]
 pub enum ClusterReach {
-    /// The cluster's managers.
     Endpoint(ClusterEndpoint),
     /// A swarm that the caller provides.
     Given(TestContext),
@@ -93,7 +91,6 @@ pub enum ClusterReach {
 /// A swarm that the caller provides, with a state folder.
 #[derive(Clone)]
 pub struct TestContext {
-    /// The handle of the cluster.
     pub cluster: Cluster,
     /// The folder that is used instead of `$XDG_STATE_HOME/pinnace`.
     pub state: PathBuf,
@@ -104,7 +101,6 @@ impl ClusterChoice {
         Self { name: name.to_owned(), reach: reach.map(ClusterReach::Endpoint), is_unnamed: false }
     }
 
-    /// Returns a cluster of the configuration.
     pub fn configured(settings: &ClusterSettings) -> Self {
         Self::new(&settings.name, ClusterEndpoint::configured(settings))
     }

@@ -28,7 +28,6 @@ impl From<(Config, Vec<ConfigWarning>)> for Configuration {
     }
 }
 
-/// Returns the folder of the user's configuration.
 pub fn config_folder() -> Option<PathBuf> {
     directories::ProjectDirs::from("", "", "pinnace").map(|folders| folders.config_dir().to_owned())
 }

@@ -25,12 +25,9 @@ use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 
-/// The context of a verb.
 #[derive(Clone)]
 pub struct CliContext {
-    /// The flags of every verb.
     pub common: CommonArgs,
-    /// The destination of the output.
     pub out: Out,
     /// Given swarms by name; empty to find the clusters from flags, environment and configuration.
     pub given: Vec<(String, TestContext)>,
@@ -65,17 +62,14 @@ pub struct Session {
     pub name: String,
     /// The protection against changes.
     pub guard: WriteProtection,
-    /// The destination of the output.
     pub out: Out,
     /// Set by `--verbose`.
     pub is_verbose: bool,
-    /// The handle of the cluster.
     pub cluster: Cluster,
     /// The state folder; `None` if there is none.
     pub state: Option<PathBuf>,
     /// The source of the version manifest.
     pub versions: VersionManifestLoader,
-    /// The user's configuration.
     pub config: Configuration,
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use futures_util::future::join_all;
 
 use crate::cli::args::SearchArgs;
 use crate::cli::connect::clusters::ClusterChoice;
@@ -43,20 +43,13 @@ impl ClusterSearch {
 
 /// Prints where the image runs; exit code 4 if a cluster does not answer.
 pub async fn run(stage: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
-    let subject = subject(asked)?;
-    let subject = &subject;
-    let ask = |(at, choice)| async move { (at, Box::pin(search_cluster(stage, choice, subject)).await) };
-    let running: FuturesUnordered<_> = choose(stage)?.into_iter().enumerate().map(ask).collect();
-    let mut all: Vec<(usize, Option<ClusterSearch>)> = running.collect().await;
-    all.sort_by_key(|(at, _)| *at);
-    let mut all: Vec<ClusterSearch> = all.into_iter().filter_map(|(_, one)| one).collect();
-    if stage.common.context.is_empty() {
-        all = all.into_iter().fold(Vec::new(), |mut kept: Vec<ClusterSearch>, one| {
-            if !kept.iter().any(|known| one.repeats(known)) {
-                kept.push(one);
-            }
-            kept
-        });
+    let subject = &subject(asked)?;
+    let searches = choose(stage)?.into_iter().map(|choice| Box::pin(search_cluster(stage, choice, subject)));
+    let mut all: Vec<ClusterSearch> = Vec::new();
+    for one in join_all(searches).await.into_iter().flatten() {
+        if !stage.common.context.is_empty() || !all.iter().any(|known| one.repeats(known)) {
+            all.push(one);
+        }
     }
     if asked.json {
         stage.out.json(&WhereOutput { subject: subject.to_string(), clusters: all.iter().map(to_wire).collect() });

@@ -12,9 +12,8 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use pinnace_core::check::failure;
 use pinnace_core::contract::{Contract, ContractError};
-use pinnace_core::image::with_short_digest;
-use pinnace_core::image::{ImageRef, Platform};
-use pinnace_core::inspect::{ContractVerdict, InspectionInput, MissingInfo, Section};
+use pinnace_core::image::{ImageRef, Platform, with_short_digest};
+use pinnace_core::inspect::{ContractVerdict, InspectionInput, MissingInfo};
 use pinnace_core::registry::{Facts, ImageFilesState, ImageInfo, LookupError};
 use pinnace_core::size::size;
 use pinnace_core::{contract, inspect};
@@ -54,10 +53,7 @@ pub async fn run(stage: &CliContext, asked: &InspectArgs) -> Result<Exit, Failur
         }
         files.insert(about.manifest.clone(), cluster.files(&image, about, |_| ()).await);
     }
-    let now = session.cluster.docker.clock().now();
-    finish(&session, &InspectionInput { facts: &facts, files: &files, ..start }, asked, |view| {
-        view.sections(now, offset())
-    })
+    finish(&session, &InspectionInput { facts: &facts, files: &files, ..start }, asked)
 }
 
 /// Returns the images whose layers have to be read: those that the contract needs, and the one whose files are listed.
@@ -71,38 +67,29 @@ fn to_read<'a>(view: &InspectionInput<'a>, listed: bool) -> Vec<&'a ImageInfo> {
     all
 }
 
-fn finish(
-    session: &Session,
-    view: &InspectionInput<'_>,
-    asked: &InspectArgs,
-    sections: impl Fn(&InspectionInput<'_>) -> Vec<Section>,
-) -> Result<Exit, Failure> {
+fn finish(session: &Session, view: &InspectionInput<'_>, asked: &InspectArgs) -> Result<Exit, Failure> {
+    let now = session.cluster.docker.clock().now();
+    let files = view.shown().ok().and_then(|about| view.files.get(&about.manifest));
     let told = view.wire(asked.files);
     match &told {
         Ok(wire) if asked.json => session.out.json(wire),
         Ok(_) => {
-            let mut all = sections(view);
+            let mut all = view.sections(now, offset());
             // The files belong to the last section.
             if let Some(last) = all.last_mut() {
-                let files = view
-                    .shown()
-                    .ok()
-                    .and_then(|about| view.files.get(&about.manifest))
-                    .and_then(ImageFilesState::known);
-                let wanted = files.filter(|_| asked.files).unwrap_or_default();
+                let wanted = files.and_then(ImageFilesState::known).filter(|_| asked.files).unwrap_or_default();
                 last.lines.extend(inspect::listed(wanted).map(inspect::file));
             }
             session.out.sections(&all);
         }
         // Partial information is useful for people: a digest, the platforms.
-        Err(_) if !asked.json && view.named().is_ok() => session.out.sections(&sections(view)),
+        Err(_) if !asked.json && view.named().is_ok() => session.out.sections(&view.sections(now, offset())),
         Err(_) => {}
     }
     if let Err(lack) = told {
         return Err(lacking(view, &lack));
     }
-    let shown = view.shown().ok().and_then(|about| view.files.get(&about.manifest));
-    if let Some(ImageFilesState::Failed(why)) = shown {
+    if let Some(ImageFilesState::Failed(why)) = files {
         let hint = "run the command again; it starts from the first layer";
         return Err(trouble(format!("cannot read the files of {}: {}", view.image, why.text()), hint));
     }

@@ -18,12 +18,11 @@ const LOOKED_UP: usize = 30;
 /// Prints the tags of an image's repository, with their ages and digests.
 pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs) -> Result<Exit, Failure> {
     let (cluster, mut facts) = (&session.cluster, Facts::default());
-    let list = FactQuery::Tags(image.repository().to_owned());
-    cluster
-        .learn_all(&mut facts, |facts| {
-            [list.clone()].into_iter().filter(|_| !facts.tags(image.repository()).answered()).collect()
-        })
-        .await;
+    let list = |facts: &Facts| {
+        let is_open = !facts.tags(image.repository()).answered();
+        is_open.then(|| FactQuery::Tags(image.repository().to_owned())).into_iter().collect()
+    };
+    cluster.learn_all(&mut facts, list).await;
     if let Fact::Failed { why, .. } = facts.tags(image.repository()) {
         let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
         return Err(Failure { message, hint: why.hint(&image.host), exit: Exit::Trouble });

@@ -7,7 +7,6 @@ use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
 use pinnace_core::id::NodeId;
 use pinnace_core::node_report::node_report_queries;
 use pinnace_core::registry::Facts;
-use pinnace_core::swarm::Node;
 use pinnace_core::world::{Observation, World};
 use pinnace_engine::docker::TaskFilter;
 
@@ -41,7 +40,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
         if at < NODES {
             read_stored_tasks(session, world, &id).await;
         }
-        let conditions = world.nodes.get(&id).map(|node: &Node| node_conditions(world, node)).unwrap_or_default();
+        let conditions = world.nodes.get(&id).map(|node| node_conditions(world, node)).unwrap_or_default();
         found.insert(id, conditions);
     }
     found

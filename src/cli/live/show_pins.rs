@@ -76,14 +76,11 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
         let pins = doc.pins.iter().map(|(key, image)| pin((key, image.as_str()))).collect();
         all.push(PinsReport { group: key, document: text, pins, services });
     }
-    if json {
-        match group {
-            Some(_) => all.first().into_iter().for_each(|shown| session.out.json(shown)),
-            None => session.out.json(&all),
-        }
-        return Ok(Exit::Done);
+    match group {
+        _ if !json => text(&session.out, &all),
+        Some(_) => all.iter().for_each(|shown| session.out.json(shown)),
+        None => session.out.json(&all),
     }
-    text(&session.out, &all);
     Ok(Exit::Done)
 }
 
@@ -138,16 +135,8 @@ fn text(out: &Out, all: &[PinsReport]) {
                 service.image.clone(),
             ]);
             for pin in &service.shadowed {
-                rows.push(vec![
-                    String::new(),
-                    String::new(),
-                    format!(
-                        "{}: {}",
-                        if pin.key.starts_with("the control") { "its next update" } else { "shadowed" },
-                        pin.key
-                    ),
-                    pin.image.clone(),
-                ]);
+                let role = if pin.key.starts_with("the control") { "its next update" } else { "shadowed" };
+                rows.push(vec![String::new(), String::new(), format!("{role}: {}", pin.key), pin.image.clone()]);
             }
         }
         out.table(&rows);

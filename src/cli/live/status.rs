@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::databases;
-use super::{node_conditions, returned};
+use super::{databases, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
@@ -28,15 +27,14 @@ pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool
     let session = Session::open(stage)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
-    let (only, scope) = group.map(|name| selector::target(&world, name)).transpose()?.unzip();
+    let target = group.map(|name| selector::target(&world, name)).transpose()?;
+    let only = target.as_ref().map(|(group, _)| group);
     let is_shown = |service: &Service| {
-        only.as_ref()
-            .zip(scope.as_ref())
-            .is_none_or(|(only, scope)| GroupKey::of(service) == *only && scope.holds(service))
+        target.as_ref().is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
     };
     let effort = if asks { Effort::Ask } else { Effort::Watch };
-    databases::read(&session, &mut world, |group| only.as_ref().is_none_or(|only| only == group), effort).await?;
-    let mut returned = returned::read(&session, &mut world, only.as_ref()).await.unwrap_or_else(|failure| {
+    databases::read(&session, &mut world, |group| only.is_none_or(|only| only == group), effort).await?;
+    let mut returned = returned::read(&session, &mut world, only).await.unwrap_or_else(|failure| {
         session.out.note(&format!(
             "warning: whether something that was rolled back is back is not known: {}",
             failure.message
@@ -52,7 +50,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool
     } else {
         text(&session.out, &status, &conditions, now);
         hint_at_returned(&session, &status);
-        unfinished(&session, &world, only.as_ref());
+        unfinished(&session, &world, only);
     }
     let trouble = world.services.values().filter(|service| is_shown(service));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());

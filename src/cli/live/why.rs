@@ -126,7 +126,7 @@ async fn learn_target(
 ) -> Result<(), Failure> {
     for _ in 0..ROUNDS {
         let TargetSearch::Needs(wants) = way_back(world, &Facts::default(), group, service) else { break };
-        if !world.knows_journal() && session.need_journal(world).await.is_err() {
+        if session.need_journal(world).await.is_err() {
             break;
         }
         session.cluster.learn(&wants, world, &mut Facts::default()).await?;
@@ -212,17 +212,13 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
         text: remedy.text.clone(),
         command: remedy.command.clone(),
     });
+    let check = check.iter().map(|(label, text)| format!("{label}: {text}"));
     PendingService {
         name: service.name.clone(),
         group: GroupKey::of(service).to_string(),
         pending: pending.collect(),
         nodes: nodes.collect(),
-        notes: found
-            .notes
-            .iter()
-            .cloned()
-            .chain(check.iter().map(|(label, text)| format!("{label}: {text}")))
-            .collect(),
+        notes: found.notes.iter().cloned().chain(check).collect(),
         remedies: remedies.collect(),
     }
 }

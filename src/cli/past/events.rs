@@ -26,24 +26,19 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
     let now = session.cluster.docker.clock().now();
     let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
-    let mut world = read(&session).await?;
+    let mut world = session.world().await?;
+    session.need_journal(&mut world).await?;
+    read_timeline(&session, &mut world, None).await?;
     let only = args.target.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     if args.follow {
         // The time that nobody watched ends here, and not with each look at it.
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
-    let mut printer = TimelinePrinter {
-        out: session.out.clone(),
-        json: args.json,
-        only,
-        since,
-        printed: BTreeSet::new(),
-        is_open: true,
-    };
+    let mut printer = TimelinePrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
     printer.print(&world, |_| true);
-    if args.follow && printer.is_open {
-        return follow(guarded(session).await, printer, |printer| printer.is_open).await;
+    if args.follow && !printer.is_closed {
+        return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }
     if printer.printed.is_empty() && !args.json {
         session.out.line("nothing happened that this machine or the journal knows of");
@@ -60,8 +55,7 @@ pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure>
         return Ok(refusal.report(&session.out));
     }
     let since = Some(session.cluster.docker.clock().now());
-    let printer =
-        TimelinePrinter { out: session.out.clone(), json, only: None, since, printed: BTreeSet::new(), is_open: true };
+    let printer = TimelinePrinter { out: session.out.clone(), json, since, ..Default::default() };
     // The recording is still of use when the reader of the output has gone.
     follow(session, printer, |printer| !printer.out.has_failed()).await
 }
@@ -90,20 +84,12 @@ async fn follow(
         printer.print(world, |entry| entry.change().is_none_or(|change| change.record.is_some()));
         goes_on(&printer)
     };
-    record_while(session.cluster, &session.config.settings, session.guard, look).await.map(|()| Exit::Done).map_err(
-        |error| Failure { message: format!("cannot receive signals: {error}"), hint: String::new(), exit: Exit::Usage },
-    )
-}
-
-/// Reads the swarm, its journal, and what this machine saw earlier.
-async fn read(session: &Session) -> Result<World, Failure> {
-    let mut world = session.world().await?;
-    session.need_journal(&mut world).await?;
-    read_timeline(session, &mut world, None).await?;
-    Ok(world)
+    let recorded = record_while(session.cluster, &session.config.settings, session.guard, look).await;
+    recorded.map(|()| Exit::Done).map_err(|error| usage(format!("cannot receive signals: {error}"), ""))
 }
 
 /// The printer of a timeline: each entry once.
+#[derive(Default)]
 struct TimelinePrinter {
     out: Out,
     json: bool,
@@ -111,8 +97,8 @@ struct TimelinePrinter {
     only: Option<(GroupKey, Scope)>,
     since: Option<Time>,
     printed: BTreeSet<String>,
-    /// False once a line could not be printed.
-    is_open: bool,
+    /// Set once a line could not be printed.
+    is_closed: bool,
 }
 
 impl TimelinePrinter {
@@ -132,8 +118,9 @@ impl TimelinePrinter {
             if !self.printed.insert(line.clone()) {
                 continue;
             }
-            self.is_open &=
+            let is_printed =
                 if self.json { self.out.json_line(event.at, &event) } else { self.out.stream_line(event.at, &line) };
+            self.is_closed |= !is_printed;
         }
     }
 }

@@ -1,6 +1,7 @@
 //! `pinnace history`: all changes, newest first; every manager shows the same journal.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 
 use super::record;
 use super::rollback_candidates::Candidates;
@@ -10,7 +11,7 @@ use crate::cli::{Exit, Failure};
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
-use pinnace_core::journal::{ChangeEntry, ExternalDeploy, ExternalEvent, GroupHistory, StepState};
+use pinnace_core::journal::{ChangeEntry, ExternalDeploy, GroupHistory, StepState};
 use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step};
 use pinnace_core::registry::{FactQuery, Facts};
 use pinnace_core::sanitize::clean;
@@ -82,32 +83,22 @@ pub async fn read_timeline(
     Ok(())
 }
 
-/// Adds what happened without pinnace: what this machine saw earlier, and what the swarm shows now, which is logged.
+/// Adds what happened without pinnace: what this machine saw earlier, and what the swarm shows now, which is logged
+/// unless nothing may be written.
 async fn happened(session: &Session, world: &mut World) {
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     let now = cluster.docker.clock().now();
-    let logged = cluster.logged_events(&swarm).await.unwrap_or_else(|error| {
-        session.out.note(&format!("warning: {error}"));
-        Vec::new()
-    });
+    let warn = |error: &dyn Display| session.out.note(&format!("warning: {error}"));
+    let logged = cluster.logged_events(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
     world.apply(Observation::Events(logged), now);
-    let unwatched = cluster.unwatched(&swarm).await.unwrap_or_else(|error| {
-        session.out.note(&format!("warning: {error}"));
-        Vec::new()
-    });
+    let unwatched = cluster.unwatched(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
     world.apply(Observation::Unwatched(unwatched), now);
     let fresh = external_events(world, world.events(), now);
-    record_events(session, world, fresh).await;
-}
-
-/// Adds new events, and logs them unless nothing may be written.
-pub async fn record_events(session: &Session, world: &mut World, fresh: Vec<ExternalEvent>) {
-    let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     world.apply(Observation::Events(fresh.clone()), cluster.docker.clock().now());
     if !cluster.docker.is_read_only()
         && let Err(error) = cluster.log_events(&swarm, fresh).await
     {
-        session.out.note(&format!("warning: {error}"));
+        warn(&error);
     }
 }
 
@@ -244,9 +235,7 @@ async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey
             && only.is_none_or(|(group, scope)| change.group == *group && concerns(change, scope))
     });
     // Ids start with the time (`UUIDv7`), so their order is that of their age.
-    let mut found: Vec<HistoryChange> = mine.map(|(id, change)| local_change(id, change)).collect();
-    found.reverse();
-    found
+    mine.rev().map(|(id, change)| local_change(id, change)).collect()
 }
 
 fn concerns(change: &LoggedChange, scope: &Scope) -> bool {

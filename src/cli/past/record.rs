@@ -68,7 +68,6 @@ async fn learn(session: &Session, world: &mut World, group: &GroupKey) -> Result
     Ok(())
 }
 
-/// Converts an observation for JSON.
 pub fn to_wire(group: &GroupKey, sighting: &ExternalDeploy) -> ExternalDeployEntry {
     ExternalDeployEntry {
         group: group.to_string(),

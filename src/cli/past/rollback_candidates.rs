@@ -48,12 +48,10 @@ impl Candidates {
         Ok(Self { images: list(world, &facts), rows: revision_list(world, group, &service, &facts, now), facts })
     }
 
-    /// Returns the images, for JSON.
     pub fn images(&self) -> Vec<HistoryCandidate> {
         self.images.iter().map(|one| image(one, &self.facts)).collect()
     }
 
-    /// Returns the revisions, for JSON.
     pub fn revisions(&self) -> Vec<HistoryRevision> {
         let revision = |row: &RollbackCandidate| {
             let ListedRevision { id, difference, has_other_parts } = row.copy.revision()?.clone();

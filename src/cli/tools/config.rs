@@ -5,7 +5,7 @@ use std::io::Write as _;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::cli::args::{CommonArgs, ConfigVerb, KeysArgs};
+use crate::cli::args::{CommonArgs, ConfigVerb};
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
@@ -15,7 +15,6 @@ use pinnace_core::settings::ClusterSettings;
 use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
 
-/// Runs a subcommand of `config`.
 pub fn run(stage: &CliContext, verb: ConfigVerb, json: bool) -> Result<Exit, Failure> {
     match verb {
         ConfigVerb::Init => init(stage, json),
@@ -130,15 +129,15 @@ struct KeyOutput {
 }
 
 /// Prints the keys of a keymap.
-pub fn keys(stage: &CliContext, args: &KeysArgs) -> Result<Exit, Failure> {
-    let keymap = keymap(&stage.common, args.keymap.as_deref())?;
+pub fn keys(stage: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let keymap = keymap(&stage.common, name)?;
     let table = keymap.table().into_iter().map(|row| KeyOutput {
         action: Action::name(row.action),
         keys: row.keys,
         contexts: row.contexts.iter().map(|context| context.name()).collect(),
         help: row.action.help(),
     });
-    if args.json {
+    if json {
         stage.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }

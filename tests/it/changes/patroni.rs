@@ -64,7 +64,12 @@ impl Stack {
         let said = self.apply(&program, build).end();
         let writes = proxy.writes();
         let touched: Vec<&str> = writes.iter().filter_map(Call::service).collect();
-        assert!(said.code == Some(1) && touched.len() == 2 && touched[0] == touched[1], "{touched:?}: {said:?}");
+        assert!(
+            said.code == Some(1) && touched.len() == 2 && touched[0] == touched[1],
+            "{touched:?}\n{}{}",
+            said.out,
+            said.err
+        );
         assert_eq!(self.tool("state", &[])["primary"], primary);
         self.is_unharmed(0, &said);
     }

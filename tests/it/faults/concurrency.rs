@@ -181,7 +181,7 @@ fn a_crowd_of_verbs_and_consoles() {
         .collect();
     let consoles = [(80, 24), (120, 40)].map(|size| {
         let (mut terminal, folder) = Terminal::console(&lab, size, "");
-        terminal.wait("the first screen", Duration::from_secs(30), |text| text.contains("kitchen-sink"));
+        terminal.wait("the first screen", Duration::from_secs(30), |text| text.contains("it-stack-"));
         terminal.press("h");
         (terminal, folder)
     });
@@ -210,7 +210,7 @@ fn a_crowd_of_verbs_and_consoles() {
         assert_sound(&lab, group, &images, posted.into_inner().unwrap());
     }
     for (mut terminal, _folder) in consoles {
-        terminal.wait("the history", Duration::from_secs(30), |text| text.contains("newest first"));
+        terminal.wait("the history", Duration::from_secs(30), |text| text.contains("changes by pinnace"));
         terminal.press("\u{3}");
         assert_eq!(terminal.end(Duration::from_secs(20)), 0, "{}", terminal.text());
     }

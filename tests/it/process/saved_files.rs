@@ -143,3 +143,11 @@ fn the_manual_has_each_limit() {
         assert!(manual.contains(&row), "{row}");
     }
 }
+
+#[test]
+fn a_file_in_the_place_of_the_simulated_socket_is_kept() {
+    let machine = Machine::start();
+    let path = machine.write("notes", "mine");
+    machine.says("pinnace sim --socket notes", 2, "notes");
+    assert_eq!(std::fs::read_to_string(path).unwrap(), "mine");
+}

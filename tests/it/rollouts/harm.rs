@@ -40,6 +40,31 @@ fn a_start_first_database_gets_one_server_at_a_time() {
 }
 
 #[test]
+fn docker_waits_only_a_minute_for_a_database_to_stop() {
+    let Some(lab) = Lab::get() else { return };
+    let image = lab.push("it/slow-stop/postgres:16.3", "sleep", &[]);
+    let group = Group::new(&lab, "stack", |name| {
+        let mut spec = part(name, "db", &image.pinned(), 1);
+        spec["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==node-1"]});
+        let container = &mut spec["TaskTemplate"]["ContainerSpec"];
+        // The first server stops only once it has seen a second one, and some seconds later.
+        let slow = "trap '[ -e seen ] && exit; until [ $(ls | wc -l) = 2 ]; do sleep 1; done; sleep 20; touch seen; exit' TERM";
+        container["Command"] = json!(["sh", "-c", SERVER.replace(r#"trap "rm $(hostname); exit 0" TERM"#, slow)]);
+        container["StopSignal"] = json!("SIGTERM");
+        container["StopGracePeriod"] = json!(300_000_000_000_u64);
+        container["Mounts"] = json!([{"Type": "volume", "Source": name, "Target": "/var/lib/postgresql/data"}]);
+        vec![spec]
+    });
+    group.wait_until_up();
+    let (program, service) = (lab.program(1), &group.services[0]);
+    assert!(program.run(&["redeploy", service]).exit(3).has("warning database-slow-stop"));
+    let said = program.run(&["redeploy", service, "--ack", "--settle", "0"]).exit(0);
+    assert!(said.has("the new server started while the old one still ran"), "{said:?}");
+    let states = docker(&lab, &["service", "ps", "--format", "{{.CurrentState}}", service]);
+    assert_eq!((states.matches("Running").count(), most_servers(&lab, service).as_str()), (1, "servers=2"), "{states}");
+}
+
+#[test]
 fn a_wrong_variable_is_undone_as_the_warning_says() {
     let Some(lab) = Lab::get() else { return };
     let [old, new] = ["1.0.0", "1.1.0"].map(|tag| lab.push(&format!("it/harm/app:{tag}"), "sleep", &[]));

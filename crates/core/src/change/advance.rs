@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::change::{Progress, StepPhase, StepProgress};
 use crate::journal::{Direction, StepState};
-use crate::plan::{Plan, Step, StepAction};
+use crate::plan::{Plan, Step};
 use crate::time::Time;
 
 /// The share of a change that is complete, in thousandths.
@@ -27,7 +27,7 @@ impl ChangeAdvance {
     /// Works out the advance from what was observed last. The new tasks of a step have to stay up for `settle`.
     pub fn of(plan: &Plan, progress: &Progress, (now, settle): (Time, Duration)) -> Self {
         let steps = plan.steps.iter().zip(&progress.steps);
-        let active = steps.filter(|(step, _)| matches!(step.action, StepAction::Rollback | StepAction::Update));
+        let active = steps.filter(|(step, _)| step.action.is_active());
         let (mut all, mut count, mut newest) = (Self::default(), 0, None);
         for (planned, step) in active {
             let (tasks, of) = tasks(planned, step);

@@ -20,7 +20,6 @@ const KEEP: &str = "keep every service as is, and end the change";
 /// The context in which an order is described.
 #[derive(Clone, Copy, Debug)]
 pub struct CommandContext<'a> {
-    /// The plan of the change.
     pub plan: &'a Plan,
     /// The change's current progress.
     pub progress: &'a Progress,
@@ -107,7 +106,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let is_left = |at: usize| {
-        let state = progress.steps.get(at).map_or(StepState::Untouched, |step| step.state);
+        let state = progress.state(at);
         matches!(state, StepState::Untouched | StepState::Updating | StepState::RollingBack) && past != Some(at)
     };
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);

@@ -16,7 +16,6 @@ pub struct ChangeEvent {
     pub index: u64,
     /// The time by the executor's clock; for display only.
     pub at: Time,
-    /// The kind of the event, with its data.
     pub kind: ChangeEventKind,
 }
 
@@ -102,7 +101,6 @@ impl OperatorCommand {
 /// An order with its origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SentCommand {
-    /// The order itself.
     pub command: OperatorCommand,
     /// The cause, such as `SIGTERM`, if no operator gave the order.
     pub signal: Option<&'static str>,
@@ -119,21 +117,15 @@ impl From<OperatorCommand> for SentCommand {
 /// The prefix of a slot's summary line while its owner waits for an answer.
 pub const WAITS: &str = "waits for an answer: ";
 
-/// A question to the operator. A change waits for the answer, except for [`Self::Stuck`].
+/// A question to the operator. A change waits for the answer, except for [`Self::Stuck`]. `unit` is the step's index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Question {
     /// A failed step: how to proceed with the other steps?
-    Failed {
-        /// The step's index in the plan.
-        unit: usize,
-    },
+    Failed { unit: usize },
     /// A step whose service another client changed in the meantime.
     #[serde(rename = "overtaken")]
-    Superseded {
-        /// The step's index in the plan.
-        unit: usize,
-    },
+    Superseded { unit: usize },
     /// Steps whose rollback failed.
     #[serde(rename = "not-back")]
     RollbackFailed,
@@ -143,16 +135,10 @@ pub enum Question {
     #[serde(rename = "next")]
     StepPause,
     /// A step whose first tasks are new, while the others wait. It is still watched.
-    Held {
-        /// The step's index in the plan.
-        unit: usize,
-    },
+    Held { unit: usize },
     /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
     /// the step progresses.
-    Stuck {
-        /// The step's index in the plan.
-        unit: usize,
-    },
+    Stuck { unit: usize },
 }
 
 impl Question {
@@ -200,7 +186,7 @@ pub struct TaskLine {
     pub state: String,
     /// The engine's error text; empty if there is none.
     pub error: String,
-    /// The time at which the task entered its state.
+    /// The time at which the task entered its state; `None` once it was told to stop.
     pub since: Option<Time>,
     /// Set when the task runs the image that the step goes to.
     pub fresh: bool,
@@ -211,9 +197,14 @@ impl TaskLine {
     pub fn is_over(&self) -> bool {
         TaskState::from(self.state.clone()).is_over()
     }
+
+    /// Returns the word for its state: Docker's, except for a task that was told to stop.
+    pub fn word(&self) -> &str {
+        if self.since.is_none() && self.state == TaskState::Running.as_str() { "stopping" } else { &self.state }
+    }
 }
 
-/// The kinds of events, with their data.
+/// The kinds of events. `unit` is the step's index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "what")]
 pub enum ChangeEventKind {
@@ -229,23 +220,11 @@ pub enum ChangeEventKind {
         post: Option<String>,
     },
     /// A step changed its state.
-    Unit {
-        /// The step's index in the plan.
-        unit: usize,
-        state: StepState,
-    },
+    Unit { unit: usize, state: StepState },
     /// A step entered a phase.
-    Phase {
-        /// The step's index in the plan.
-        unit: usize,
-        /// The phase that begins.
-        phase: StepPhase,
-        /// Forward to the target, or back.
-        direction: Direction,
-    },
+    Phase { unit: usize, phase: StepPhase, direction: Direction },
     /// An observation of the current step's tasks; it replaces the previous one.
     Tasks {
-        /// The step's index in the plan.
         unit: usize,
         /// The service's tasks: those that should run first, then newest first; limited to what the screen
         /// shows.
@@ -257,7 +236,6 @@ pub enum ChangeEventKind {
     },
     /// A step failed.
     Failed {
-        /// The step's index in the plan.
         unit: usize,
         /// The cause, for display.
         why: String,
@@ -266,17 +244,12 @@ pub enum ChangeEventKind {
     },
     /// A note about a step that does not stop it.
     Noted {
-        /// The step's index in the plan.
         unit: usize,
         /// The note, one line for display.
         text: String,
     },
     /// A line in the log of the control plane's task; like [`Self::Tasks`], it is not kept.
-    Logged {
-        /// The step's index in the plan.
-        unit: usize,
-        text: String,
-    },
+    Logged { unit: usize, text: String },
     /// The hold of a step began, or is released.
     Hold { unit: usize, state: super::HoldState },
     /// The new tasks of a held step beside the old ones; it has log lines, and is not kept.
@@ -289,17 +262,11 @@ pub enum ChangeEventKind {
         text: String,
     },
     /// A question to the operator.
-    Asked {
-        /// The question, with the step that it is about.
-        question: Question,
-    },
+    Asked { question: Question },
     /// The end of the open question, because the stuck step progresses again or is no longer watched.
     Withdrawn,
     /// An order of the operator, or of the executor if no operator can be asked.
-    Ordered {
-        /// The order that the change has to carry out.
-        order: OperatorCommand,
-    },
+    Ordered { order: OperatorCommand },
     /// The claim is lost to another client; from here on the change is only watched.
     Lost {
         /// The evidence, for display.

@@ -56,7 +56,6 @@ pub enum Decision {
 /// Decides the next step.
 pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision {
     let steps: Vec<usize> = plan.active().map(|(at, _)| at).collect();
-    let state = |at: usize| progress.steps.get(at).map_or(StepState::Untouched, |unit| unit.state);
     match progress.order {
         Some(OperatorCommand::Detach) => return Decision::Detach,
         Some(OperatorCommand::KeepAsIs) => return Decision::End(outcome(&steps, progress)),
@@ -73,13 +72,13 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     let left: Vec<usize> = steps
         .iter()
         .copied()
-        .filter(|at| matches!(state(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack))
+        .filter(|at| matches!(progress.state(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack))
         .collect();
     // Members change places when their roles have moved.
-    let is_begun = |at: &&usize| is_member(plan, **at) && state(**at) != StepState::Untouched;
+    let is_begun = |at: &&usize| is_member(plan, **at) && progress.state(**at) != StepState::Untouched;
     if let Some(at) = left.iter().find(is_begun).or(left.first()) {
         let is_open = |at: &usize| is_member(plan, *at) && !progress.passed.contains(at);
-        let has_failed = |at: &usize| matches!(state(*at), StepState::Failed | StepState::RolledBack);
+        let has_failed = |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RolledBack);
         if let Some(unit) = steps.iter().copied().filter(is_open).find(has_failed).filter(|_| is_member(plan, *at)) {
             return if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::Detach };
         }
@@ -93,14 +92,14 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     }
     // A rollback is not put back itself. Its step is `PutBack` if it could not begin, or if the engine
     // reverted it: that is a failure.
-    let failed = |at: usize| match state(at) {
+    let failed = |at: usize| match progress.state(at) {
         StepState::Failed | StepState::Superseded => true,
         StepState::RolledBack => plan.is_rollback(),
         _ => false,
     };
     let open = steps.iter().copied().find(|at| failed(*at) && !progress.passed.contains(at));
     match open {
-        Some(unit) if state(unit) == StepState::Superseded => {
+        Some(unit) if progress.state(unit) == StepState::Superseded => {
             question(Question::Superseded { unit }, &steps, progress, mode)
         }
         Some(unit) => question(Question::Failed { unit }, &steps, progress, mode),
@@ -115,13 +114,13 @@ fn is_member(plan: &Plan, at: usize) -> bool {
 /// Returns the step that the first open failure leads to; `None` if there is none, or the policy is to
 /// continue. A failure is open until the operator continues past it.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
-    let state = |at: usize| progress.steps.get(at).map_or(StepState::Untouched, |unit| unit.state);
     let open = |at: &usize| !progress.passed.contains(at);
-    let overtaken = steps.iter().copied().filter(open).find(|at| state(*at) == StepState::Superseded);
+    let overtaken = steps.iter().copied().filter(open).find(|at| progress.state(*at) == StepState::Superseded);
     if let Some(unit) = overtaken {
         return Some(question(Question::Superseded { unit }, steps, progress, mode));
     }
-    let touched = |at: &usize| matches!(state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
+    let touched =
+        |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RollingBack | StepState::RolledBack);
     let mut failures = steps.iter().copied().filter(open).filter(touched);
     let unit = failures.clone().find(|at| is_member(plan, *at)).or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit);
@@ -138,7 +137,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
         }
         OnFailure::Continue => None,
         OnFailure::Stop => Some(question(Question::Failed { unit }, steps, progress, mode)),
-        OnFailure::RollBackUnit if state(unit) == StepState::RolledBack || tried => {
+        OnFailure::RollBackUnit if progress.state(unit) == StepState::RolledBack || tried => {
             Some(question(Question::Failed { unit }, steps, progress, mode))
         }
         OnFailure::RollBackUnit => Some(Decision::RollBack(unit)),
@@ -178,10 +177,8 @@ fn question(question: Question, steps: &[usize], progress: &Progress, mode: Exec
     }
 }
 
-/// Returns the outcome for the steps' current states.
 fn outcome(steps: &[usize], progress: &Progress) -> ChangeState {
-    let state = |at: &usize| progress.steps.get(*at).map_or(StepState::Untouched, |step| step.state);
-    if steps.iter().all(|at| state(at) == StepState::Done) {
+    if steps.iter().all(|at| progress.state(*at) == StepState::Done) {
         ChangeState::Done
     } else if steps.iter().any(|at| progress.carries(*at)) {
         ChangeState::Partial

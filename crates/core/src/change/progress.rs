@@ -14,7 +14,7 @@ use crate::time::Time;
 const LOG_LINES: usize = 5;
 
 /// The state, phases and last observation of one step.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StepProgress {
     /// The step's state, as stored in the slot.
     pub state: StepState,
@@ -56,7 +56,7 @@ impl StepProgress {
 
 /// The progress of a change: the fold of its events, shared by the screens, the CLI commands and the
 /// executor.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     /// One entry per step, in the plan's order.
     pub steps: Vec<StepProgress>,
@@ -93,38 +93,7 @@ pub struct Progress {
 impl Progress {
     /// Returns the progress of a change with this many steps that has not begun.
     pub fn new(units: usize) -> Self {
-        let unit = StepProgress {
-            state: StepState::Untouched,
-            phases: Vec::new(),
-            direction: Direction::Forward,
-            ended: None,
-            tasks: Vec::new(),
-            update: String::new(),
-            waits: String::new(),
-            failure: None,
-            notes: Vec::new(),
-            log: Vec::new(),
-            hold: HoldState::None,
-            comparison: None,
-            checked: None,
-        };
-        Self {
-            steps: vec![unit; units],
-            seq: 0,
-            by: String::new(),
-            begun: None,
-            asking: None,
-            trouble: String::new(),
-            lost: None,
-            ended: None,
-            ordered_back: false,
-            going_back: false,
-            passed: BTreeSet::new(),
-            given_up: None,
-            not_back: BTreeSet::new(),
-            order: None,
-            stepped: false,
-        }
+        Self { steps: vec![StepProgress::default(); units], ..Self::default() }
     }
 
     /// Returns the progress that a slot records, for a plan with this many steps.
@@ -149,6 +118,10 @@ impl Progress {
         self.steps.iter().map(|step| step.state).collect()
     }
 
+    pub(super) fn state(&self, step: usize) -> StepState {
+        self.steps.get(step).map_or(StepState::Untouched, |step| step.state)
+    }
+
     pub fn hold(&self, step: usize) -> HoldState {
         self.steps.get(step).map_or(HoldState::None, |step| step.hold)
     }
@@ -165,12 +138,11 @@ impl Progress {
 
     /// Returns whether a step has, or may have, the new spec.
     pub fn carries(&self, step: usize) -> bool {
-        let state = self.steps.get(step).map(|step| step.state);
-        matches!(state, Some(StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack))
+        matches!(self.state(step), StepState::Updating | StepState::Done | StepState::Failed | StepState::RollingBack)
     }
 
     fn is_done(&self, step: usize) -> bool {
-        self.steps.get(step).is_some_and(|step| step.state == StepState::Done)
+        self.state(step) == StepState::Done
     }
 
     /// Returns whether a step is done and only restarted tasks: there is nothing to return to.
@@ -200,7 +172,6 @@ impl Progress {
         steps.any(|(at, step)| self.carries(at) && !is_back(step) && !has_none(at))
     }
 
-    /// Applies one event.
     pub fn apply(&mut self, event: &ChangeEvent) {
         match &event.kind {
             ChangeEventKind::Begun { seq, by, units, .. } => {

@@ -8,8 +8,8 @@ use crate::check::rollout_end::monitor_time;
 use crate::id::NodeId;
 use crate::journal::Direction;
 use crate::swarm::{
-    Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskState,
-    UpdateState, admits, candidates, share_slot,
+    Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
+    TaskState, UpdateState, admits, candidates, share_slot, shared_database,
 };
 use crate::time::{Time, span};
 
@@ -49,10 +49,8 @@ pub struct ServiceObservation<'a> {
     pub service: &'a Service,
     /// The service's whole task history.
     pub tasks: &'a [Task],
-    /// The swarm's nodes by id.
     pub nodes: &'a BTreeMap<NodeId, Node>,
     pub spot: EditedFieldsState,
-    /// Forward to the target, or back.
     pub direction: Direction,
     /// The image reference that the step goes to; for another number of replicas, the present one.
     pub target: &'a str,
@@ -94,7 +92,7 @@ impl ServiceObservation<'_> {
         let policy = &self.service.policy;
         match self.service.update.as_ref().map(|update| &update.state) {
             _ if self.scaling.is_some() || self.service.is_held() => Duration::ZERO,
-            _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::UNPLACED_STOP,
+            _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::AWAITED_STOP,
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {
                 let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
@@ -176,10 +174,8 @@ impl ServiceObservation<'_> {
         if self.scaling.is_some_and(|scaling| !scaling.is_added(task)) {
             return false;
         }
-        let number =
-            |force: &Option<serde_json::Value>| force.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
         task.image == self.target
-            && number(&task.places.force.value) == number(&self.service.places.force.value)
+            && task.places.force_count() == self.service.places.force_count()
             && (!self.restores || self.has_template(task))
     }
 
@@ -206,6 +202,17 @@ impl ServiceObservation<'_> {
     pub(crate) fn old(&self) -> Option<&Task> {
         let old = |task: &&Task| !self.is_fresh(task) && task.desired == TaskState::Running && !task.state.is_over();
         self.tasks.iter().find(old)
+    }
+
+    /// Returns the host on which the old server of a database still runs, although the next one in its slot has started.
+    pub fn second_server(&self) -> Option<String> {
+        let has_started = |task: &Task| matches!(task.state, TaskState::Starting | TaskState::Running);
+        let is_overtaken = |old: &&Task| {
+            let follows = |next: &Task| !next.is_stopping() && has_started(next) && share_slot(self.service, old, next);
+            old.is_stopping() && has_started(old) && self.is_heard(old) && self.tasks.iter().any(follows)
+        };
+        shared_database(self.service, TaskPair::OldAndNew)?;
+        self.tasks.iter().find(is_overtaken).map(|old| self.host(old))
     }
 
     /// Returns the number of tasks that have to run, or the reason why none can.

@@ -23,7 +23,6 @@ pub enum ImageCheckReason<'a> {
 
 /// One image and the services of a group that would run it.
 pub struct ImageCheckInput<'a> {
-    /// The group that the services belong to.
     pub group: &'a GroupKey,
     /// The services that would run the image.
     pub services: Vec<&'a Service>,
@@ -33,24 +32,13 @@ pub struct ImageCheckInput<'a> {
     pub facts: &'a Facts,
     /// The image under check.
     pub image: &'a ImageRef,
-    /// The reason why the services would run the image.
     pub by: ImageCheckReason<'a>,
 }
 
 impl<'a> ImageCheckInput<'a> {
-    /// Names the services by members and hosts, both sorted: `n1 on host-1, host-2`.
-    pub fn subject(&self) -> String {
-        subject(&self.services, self.world)
-    }
-
-    /// Returns the names of all services of the case.
-    pub fn names(&self) -> Vec<String> {
-        self.services.iter().map(|service| service.name.clone()).collect()
-    }
-
     /// Builds a finding about all services of the case, without a hint.
     pub fn all(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
-        Finding::new(severity, code, self.subject(), message).on(self.names())
+        FindingWithoutSubject::new(severity, code, message, "").about(&self.services, self.world)
     }
 
     /// Returns the registry's answer for the reference, if known: digest and platforms.
@@ -87,12 +75,7 @@ impl<'a> ImageCheckInput<'a> {
                 None => found.push((said, vec![service])),
             }
         }
-        let finding = |(said, services): (FindingWithoutSubject, Vec<&Service>)| {
-            let names = services.iter().map(|service| service.name.clone());
-            let FindingWithoutSubject { severity, code, message, hint } = said;
-            Finding::new(severity, code, subject(&services, self.world), message).hint(hint).on(names)
-        };
-        found.into_iter().map(finding).collect()
+        found.into_iter().map(|(said, services)| said.about(&services, self.world)).collect()
     }
 }
 
@@ -101,7 +84,6 @@ impl<'a> ImageCheckInput<'a> {
 pub struct FindingWithoutSubject {
     /// The severity of the resulting finding; an error blocks the service's step.
     pub severity: Severity,
-    /// The code of the resulting finding.
     pub code: Code,
     /// The problem, as a message without the subject.
     pub message: String,
@@ -110,9 +92,14 @@ pub struct FindingWithoutSubject {
 }
 
 impl FindingWithoutSubject {
-    /// Creates a result from its parts.
     pub fn new(severity: Severity, code: Code, message: impl Into<String>, hint: impl Into<String>) -> Self {
         Self { severity, code, message: message.into(), hint: hint.into() }
+    }
+
+    /// Makes it a finding about these services.
+    pub(crate) fn about(self, services: &[&Service], world: &World) -> Finding {
+        let names = services.iter().map(|service| service.name.clone());
+        Finding::new(self.severity, self.code, subject(services, world), self.message).hint(self.hint).on(names)
     }
 }
 

@@ -54,7 +54,6 @@ pub struct SpannedFinding {
     pub key: Option<PinScope>,
     /// The byte range of the document that the finding concerns.
     pub at: Range<usize>,
-    /// The finding itself: severity, code, message and hint.
     pub finding: Finding,
 }
 

@@ -5,7 +5,7 @@ pub mod one_shot;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::image_check_input::{FindingWithoutSubject, subject};
+use crate::check::image_check_input::FindingWithoutSubject;
 use crate::check::rollout_end::is_left_over;
 use crate::check::{ReplacementOrder, room};
 use crate::finding::{Code, Finding, Severity};
@@ -27,7 +27,6 @@ const NAMED: usize = 3;
 pub(crate) struct PlannedUpdate<'a> {
     /// The service as it is now.
     pub service: &'a Service,
-    /// Its editable fields after the update.
     pub target: &'a EditableFields,
     /// The order in which its tasks are replaced.
     pub order: ReplacementOrder,
@@ -50,7 +49,7 @@ pub(crate) fn check(
         unplaceable(service, &world.nodes),
         nodes(service, &world.candidates(service)),
         room::check(service, target, order, world, loads),
-        rollout(service, tasks, world.heard.unwrap_or_default()),
+        rollout(service, tasks, back, world.heard.unwrap_or_default()),
         again(service, tasks),
         if restarts { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
@@ -62,10 +61,7 @@ pub(crate) fn check(
         let lighter = back && said.severity == Severity::Warning;
         FindingWithoutSubject { severity: if lighter { Severity::Info } else { said.severity }, ..said }
     };
-    let finding = |said: FindingWithoutSubject| {
-        let FindingWithoutSubject { severity, code, message, hint } = said;
-        Finding::new(severity, code, subject(&[service], world), message).hint(hint).on([service.name.clone()])
-    };
+    let finding = |said: FindingWithoutSubject| said.about(&[service], world);
     said.into_iter().flatten().map(told).map(finding).chain(owner(group, service, target)).collect()
 }
 
@@ -169,21 +165,20 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DataStays, message, hint))
 }
 
-fn rollout(service: &Service, tasks: &[Task], now: Time) -> Option<FindingWithoutSubject> {
-    let (what, then, hint) = match service.update.as_ref()?.state {
+fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
+    let (what, hint) = match service.update.as_ref()?.state {
         _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
-        UpdateState::Updating | UpdateState::RollbackStarted => (
-            "is running",
-            "continues",
-            "go on to replace every task that differs from this plan, or wait for it to end",
-        ),
+        UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", "go on: the rollback ends it"),
+        UpdateState::Updating | UpdateState::RollbackStarted => {
+            ("is running", "go on to replace every task that differs from this plan, or wait for it to end")
+        }
         UpdateState::Paused | UpdateState::RollbackPaused => {
-            ("is paused", "resumes", "go on: this is the way out of a paused rollout")
+            ("is paused", "go on: this is the way out of a paused rollout")
         }
         _ => return None,
     };
-    let message = format!("its rollout {what}; applying this plan {then} it with the new image");
+    let message = format!("its rollout {what}; this plan takes its place");
     Some(FindingWithoutSubject::new(Severity::Warning, Code::RolloutActive, message, hint))
 }
 

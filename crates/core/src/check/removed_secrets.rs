@@ -1,9 +1,6 @@
 //! The check that the secrets and configs of a spec exist: the engine refuses to store a spec that names a removed one.
-//!
-//! They are looked up only for a service that was rolled back. The engine removes nothing that a present spec names and
-//! checks every posted spec, so only a rollback brings one in unchecked.
 
-use crate::check::image_check_input::subject;
+use crate::check::image_check_input::FindingWithoutSubject;
 use crate::finding::{Code, Finding, Severity};
 use crate::registry::{FactQuery, Facts};
 use crate::sanitize::quoted;
@@ -51,6 +48,5 @@ pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<F
         "run `docker service update {remove} {}`; if the tasks need {them}, add `{add}` to that command",
         quoted(&service.name)
     );
-    let finding = Finding::new(Severity::Error, Code::SecretMissing, subject(&[service], world), message);
-    Some(finding.hint(hint).on([service.name.clone()]))
+    Some(FindingWithoutSubject::new(Severity::Error, Code::SecretMissing, message, hint).about(&[service], world))
 }

@@ -1,7 +1,7 @@
 //! Checks of another number of replicas: a rollout that any edit would resume, data that two tasks must not share, room
 //! for the new tasks, and who sets the number again.
 
-use super::image_check_input::{FindingWithoutSubject, subject};
+use super::image_check_input::FindingWithoutSubject;
 use super::planned_update::one_shot;
 use super::rollout_end::is_left_over;
 use super::room::{listed, remedy};
@@ -39,13 +39,7 @@ pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &Worl
         control_plane(service, from, to),
     ];
     let said = said.into_iter().flatten().chain(resets(group, service, to));
-    said.map(|said| finding(said, service, world)).collect()
-}
-
-/// Converts the result of a check for one service.
-pub(crate) fn finding(said: FindingWithoutSubject, service: &Service, world: &World) -> Finding {
-    let FindingWithoutSubject { severity, code, message, hint } = said;
-    Finding::new(severity, code, subject(&[service], world), message).hint(hint).on([service.name.clone()])
+    said.map(|said| said.about(&[service], world)).collect()
 }
 
 /// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces

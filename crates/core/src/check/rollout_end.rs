@@ -27,12 +27,10 @@ pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
 /// Returns whether a rollout has nothing left to do although the engine still reports `updating`: all tasks are of the
 /// present template, and have run for longer than the engine watches them.
 pub(super) fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
-    let number = |value: &Option<serde_json::Value>| value.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0);
     let watched = watch_time(&service.policy);
     let is_done = |task: &Task| {
         task.state == TaskState::Running
-            && task.image == service.image()
-            && number(&task.places.force.value) == number(&service.places.force.value)
+            && service.is_up_to_date(task)
             && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
             && task.since.is_some_and(|since| now.since(since) > watched)
     };

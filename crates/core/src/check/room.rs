@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use super::image_check_input::FindingWithoutSubject;
 use crate::finding::{Code, Severity};
+use crate::name_list::join_names;
 use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits,
 };
@@ -85,10 +86,7 @@ pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
     }
     let part = |(reason, mut names): (String, Vec<&str>)| {
         names.sort_unstable();
-        let more = names.len().saturating_sub(MOST);
-        names.truncate(MOST);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        format!("{}{more} ({reason})", names.join(", "))
+        format!("{} ({reason})", join_names(&names, MOST))
     };
     by_reason.into_iter().map(part).collect::<Vec<_>>().join(", ")
 }

@@ -45,10 +45,9 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         let is_missing = facts.is_gone(&image.text);
         found.extend(case.each(|_| by_tag(&image).filter(|_| !is_missing)));
         if let Some(about) = about_running(&image, facts) {
-            let pinned = |service: &Service| in_force.effective(group, service).is_some();
             found.extend(case.each(|service| {
                 let base = in_force.rules_for(group, service).base;
-                (!pinned(service)).then(|| image_content::outdated(&image, about, base.as_deref(), facts)).flatten()
+                unpinned(service).then(|| image_content::outdated(&image, about, base.as_deref(), facts)).flatten()
             }));
         }
         found.extend(case.each(|service| drifted(group, in_force, service, world)));

@@ -22,11 +22,9 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = case.each(|service| mismatch(case, doc, service));
     found.extend(case.each(|service| older(case, service)));
     found.extend(case.each(|service| family(case, service)));
-    let manifest = case.facts.versions().known();
-    if let Some(manifest) = manifest {
-        found.extend(unstable(case, manifest));
-    }
-    if let (Some(manifest), ImageCheckReason::Pin(_)) = (manifest, case.by) {
+    let Some(manifest) = case.facts.versions().known() else { return found };
+    found.extend(unstable(case, manifest));
+    if let ImageCheckReason::Pin(_) = case.by {
         found.extend(case.each(|service| beside_the_manifest(case, manifest, doc, service)));
         found.extend(case.each(|service| newer_version(manifest, case.image, service, case.facts)));
     }
@@ -119,12 +117,11 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     let (new, old) = apart(&resolved, &before.text);
     let message = format!("{new} is older than {old}, {known}");
     let (severity, hint) = if back {
-        (Severity::Info, String::new())
+        (Severity::Info, "")
     } else {
         (
             Severity::Warning,
-            "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge"
-                .to_owned(),
+            "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge",
         )
     };
     Some(FindingWithoutSubject::new(severity, Code::Downgrade, message, hint))

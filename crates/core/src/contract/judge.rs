@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
 use crate::image::{ImageRef, Platform};
 use crate::image_tag::constancy;
+use crate::name_list::join_names;
 use crate::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
 use crate::size::size;
 
@@ -220,9 +221,6 @@ fn about_files(rules: &FileRules, files: &[FileEntry]) -> Vec<ContractViolation>
 
 /// Lists the first few paths, and the number of the others.
 fn some(paths: &[&str]) -> String {
-    let first: Vec<String> = paths.iter().take(NAMED).map(|path| format!("`{path}`")).collect();
-    match paths.len().saturating_sub(NAMED) {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
+    let quoted: Vec<String> = paths.iter().map(|path| format!("`{path}`")).collect();
+    join_names(&quoted, NAMED)
 }

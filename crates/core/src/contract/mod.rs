@@ -54,16 +54,13 @@ pub struct Contract {
     pub tags: Vec<Glob>,
     /// True if a tag that does not move, or a digest, is required.
     pub immutable: bool,
-    /// Rules for labels, by label key.
     pub labels: BTreeMap<String, MetadataRule>,
-    /// Rules for annotations, by annotation key.
     pub annotations: BTreeMap<String, MetadataRule>,
     /// Platforms that the image must support; all of them are required.
     pub platforms: Vec<Platform>,
     /// The upper limit for the layers of one platform, in bytes, compressed as the registry serves them;
     /// `None`: no limit.
     pub most: Option<u64>,
-    /// The rule about the entry point and command.
     pub command: CommandRule,
     /// The rule about the user that the image runs as; `None`: any user.
     pub user: Option<UserRule>,
@@ -80,26 +77,21 @@ pub enum MetadataRule {
     Present,
     /// A forbidden key; a blank value counts as absent.
     Absent,
-    /// A required key whose value must match the pattern.
     Matches(Glob),
 }
 
 /// The rule about an image's entry point and command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum CommandRule {
-    /// No rule.
     #[default]
     Any,
-    /// A required entry point or command.
     Required,
-    /// No entry point and no command.
     None,
 }
 
 /// The rule about the user that an image runs as.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum UserRule {
-    /// Any user except root.
     NotRoot,
     /// A user that matches the pattern; an empty user counts as `root`.
     Matches(Glob),
@@ -141,14 +133,12 @@ impl Contracts {
     }
 
     pub fn get(&self, name: &str) -> Result<Contract, Problem> {
-        match self.own.get(name) {
-            Some(Ok(contract)) => return Ok(contract.clone()),
-            Some(Err(mistakes)) => {
+        if let Some(own) = self.own.get(name) {
+            return own.clone().map_err(|mistakes| {
                 let first = mistakes.first().map(ToString::to_string).unwrap_or_default();
                 let hint = mistakes.first().map(|mistake| mistake.hint.clone()).unwrap_or_default();
-                return Err(Problem::new(format!("the contract `{name}` cannot be used: {first}"), hint));
-            }
-            None => {}
+                Problem::new(format!("the contract `{name}` cannot be used: {first}"), hint)
+            });
         }
         let text = BUILT_IN.iter().find(|(known, _)| *known == name).map(|(_, text)| *text);
         let contract = text.and_then(|text| read(name, text).ok());

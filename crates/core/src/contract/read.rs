@@ -22,7 +22,6 @@ pub struct ContractError {
     pub line: usize,
     /// The column in characters, counted from 1.
     pub column: usize,
-    /// The problem at this position.
     pub message: String,
     /// The way to correct it; may be empty.
     pub hint: String,

@@ -3,6 +3,8 @@
 pub mod control_plane;
 pub mod patroni;
 
+use serde_json::Value;
+
 use self::control_plane::ManagedDatabase;
 use self::patroni::{MemberService, Survey};
 use crate::id::ServiceId;
@@ -57,4 +59,8 @@ impl DatabaseReport {
     pub fn managed(&self) -> Option<&ManagedDatabase> {
         if let Self::Managed(managed) = self { Some(managed) } else { None }
     }
+}
+
+fn entries(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
 }

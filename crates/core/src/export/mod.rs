@@ -8,7 +8,6 @@
 mod pgedge;
 mod replicas;
 
-use crate::swarm::STACK_IMAGE;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -16,12 +15,11 @@ use serde::Serialize;
 use crate::history::returned::{self, Restored};
 use crate::id::ServiceId;
 use crate::image::ImageRef;
-use crate::pins;
-use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, effective};
+use crate::pins::{self, EffectiveImage, ImageOrigin, PinDoc, effective};
 use crate::plan::{Plan, PlanKind, Scope, Step, StepAction};
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
-use crate::swarm::{GroupKey, GroupKind, Service, member_of};
+use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, member_of};
 use crate::world::World;
 
 /// The format of a permanent fix.
@@ -60,7 +58,6 @@ impl std::fmt::Display for FixFormat {
 /// A permanent fix as text that can be copied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PermanentFix {
-    /// The format of the text.
     pub form: FixFormat,
     /// The names of everything that the text is about: `the database`, `n1`, `api`.
     pub holds: Vec<String>,
@@ -164,8 +161,8 @@ struct ExportedService<'a> {
     service: &'a Service,
     /// The image, with its digest if known.
     image: ImageRef,
-    /// The version of the manifest if the image comes from the version manifest and no pin names it; may be empty.
-    by_manifest: Option<String>,
+    /// Set if the image comes from the version manifest and no pin names it.
+    by_manifest: bool,
 }
 
 /// The reason why a service is not in the fix: no pin covers it, or it is left out for the given reason.
@@ -202,8 +199,7 @@ impl<'a> FixInput<'a> {
         for (why, names) in out {
             notes.push(format!("left out ({why}): {}", names.join(", ")));
         }
-        let by_tag: Vec<_> =
-            kept.iter().filter(|one| one.by_manifest.is_none() && one.image.digest.is_none()).collect();
+        let by_tag: Vec<_> = kept.iter().filter(|one| !one.by_manifest && one.image.digest.is_none()).collect();
         if !by_tag.is_empty() {
             let names = by_tag.iter().map(|one| clean(&one.service.name)).collect::<Vec<_>>().join(", ");
             notes.push(format!("tag only, and a tag may move: {names}"));
@@ -256,11 +252,10 @@ impl<'a> FixInput<'a> {
         let restored = self.restored.get(&service.id).and_then(|one| one.image.as_ref());
         let restored = restored.filter(|_| wished.origin == ImageOrigin::Runs);
         let moved = moved.and_then(Step::image).map(|image| &image.to.image).or(restored);
-        let by_manifest = match &wished.origin {
-            ImageOrigin::Runs if moved.is_none() => return Err(Omission::Unwished),
-            ImageOrigin::Manifest(_) | ImageOrigin::FallBack => Some(wished.version.clone().unwrap_or_default()),
-            ImageOrigin::Pin(_) | ImageOrigin::Runs => None,
-        };
+        if wished.origin == ImageOrigin::Runs && moved.is_none() {
+            return Err(Omission::Unwished);
+        }
+        let by_manifest = matches!(wished.origin, ImageOrigin::Manifest(_) | ImageOrigin::FallBack);
         let text = match moved {
             Some(image) => image.clone(),
             None => self.resolved(service, &wished).ok_or(Omission::Out("image not known"))?,

@@ -52,6 +52,10 @@ struct SupportingService {
     orchestrator_opts: OrchestratorOpts,
 }
 
+fn instances<'a>(source: &FixInput<'a>) -> impl Iterator<Item = &'a Service> {
+    source.world.members(source.group).filter(|service| is_postgres(service))
+}
+
 fn opts(image: &str) -> OrchestratorOpts {
     OrchestratorOpts { swarm: SwarmOpts { image: clean(image) } }
 }
@@ -70,8 +74,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
     let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
     let members = members(source, kept, &mut notes);
     let shared = shared(source, &members);
-    let all: Vec<&Service> = source.world.members(source.group).filter(|service| is_postgres(service)).collect();
-    (spec.postgres_version, spec.spock_version) = versions(source, &members, &all);
+    (spec.postgres_version, spec.spock_version) = versions(source, &members);
     if let Some(image) = shared {
         spec.orchestrator_opts = Some(opts(image));
         holds.push("the database".to_owned());
@@ -121,8 +124,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
 /// what a request leaves out.
 fn how_to_apply(source: &FixInput<'_>) -> Vec<String> {
     let path = format!("/v1/databases/{}", clean(&source.group.name));
-    let services = || source.world.members(source.group);
-    let nodes: BTreeSet<String> = services().filter(|service| is_postgres(service)).map(member_of).collect();
+    let nodes: BTreeSet<String> = instances(source).map(member_of).collect();
     let nodes = clean(&Vec::from_iter(nodes).join(", "));
     let mut steps = vec![
         "do not post this part alone: the API replaces the whole spec, and deletes each db node and service that is left out"
@@ -133,7 +135,7 @@ fn how_to_apply(source: &FixInput<'_>) -> Vec<String> {
              `service_id`, and post all of it (`POST {path}`), with every db node (seen here: {nodes}) and its `tenant_id`, if any"
         ),
     ];
-    if services().any(|service| !is_postgres(service)) {
+    if source.world.members(source.group).any(|service| !is_postgres(service)) {
         steps.push(
             "the spec that you get lacks the secrets in its services' `config`: add them again before you post"
                 .to_owned(),
@@ -153,16 +155,15 @@ fn members<'a>(
         found.entry(member_of(one.service)).or_default().push(one);
     }
     let mut members = Vec::new();
-    for (name, instances) in found {
-        let Some(first) = instances.first() else { continue };
+    for (name, of_node) in found {
+        let Some(first) = of_node.first() else { continue };
         let image = &first.image.text;
         // An instance that is not part of the fix keeps its current image.
         let is_alike = |service: &Service| {
-            let kept = instances.iter().find(|one| one.service.id == service.id);
+            let kept = of_node.iter().find(|one| one.service.id == service.id);
             kept.map_or(service.image(), |one| one.image.text.as_str()) == image
         };
-        let mut of_node = source.world.members(source.group).filter(|service| is_postgres(service));
-        if !of_node.all(|service| member_of(service) != name || is_alike(service)) {
+        if !instances(source).all(|service| member_of(service) != name || is_alike(service)) {
             let name = clean(&name);
             notes.push(format!(
                 "{name} left out: its instances should run different images, and pgEdge has one per db node"
@@ -171,8 +172,7 @@ fn members<'a>(
         }
         let tag = first.image.tag.as_deref().and_then(PgEdgeTag::parse);
         let versions = tag.map(|tag| (tag.postgres.to_string(), tag.spock.major().to_string()));
-        let by_manifest = first.by_manifest.is_some();
-        members.push(DatabaseNodeImage { name, image, by_manifest, versions });
+        members.push(DatabaseNodeImage { name, image, by_manifest: first.by_manifest, versions });
     }
     members
 }
@@ -189,26 +189,21 @@ fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Optio
         return Some(member.image);
     }
     let first = named().next()?.image;
-    let postgres = source.world.members(source.group).filter(|service| is_postgres(service));
-    let names: BTreeSet<String> = postgres.map(member_of).collect();
+    let names: BTreeSet<String> = instances(source).map(member_of).collect();
     (names.len() == members.len() && members.iter().all(|member| !member.by_manifest && member.image == first))
         .then_some(first)
 }
 
 /// Returns the PostgreSQL and Spock versions of the database: those of the pin document, else
 /// those that all its db nodes have.
-fn versions(
-    source: &FixInput<'_>,
-    members: &[DatabaseNodeImage<'_>],
-    all: &[&Service],
-) -> (Option<String>, Option<String>) {
-    let of = |service: &&Service| {
+fn versions(source: &FixInput<'_>, members: &[DatabaseNodeImage<'_>]) -> (Option<String>, Option<String>) {
+    let of = |service: &Service| {
         let kept = members.iter().find(|member| member.name == member_of(service));
         kept.and_then(|member| member.versions.clone()).or_else(|| {
             asked(source.group, source.doc, service, source.world).map(|asked| (asked.postgres, asked.spock))
         })
     };
-    let known: Option<Vec<_>> = all.iter().map(of).collect();
+    let known: Option<Vec<_>> = instances(source).map(of).collect();
     let one = |pick: fn(&(String, String)) -> &String| {
         let mut found: Vec<&String> = known.iter().flatten().map(pick).collect();
         found.dedup();

@@ -251,7 +251,7 @@ codes! {
         "moby/swarmkit issue 2509; confirmed on Docker Engine 28.5.2";
     RolloutActive = "rollout-active", "warning; info for a rollback; error for another number of replicas":
         "The service's rollout is running or paused; any edit resumes it. A one-shot that has run to its end has none, although Docker says `paused`.";
-        "its rollout is paused; applying this plan resumes it with the new image";
+        "its rollout is paused; this plan takes its place";
         "Wait for it to end, or roll back (`R`); otherwise the engine compares all its tasks with the new spec.";
         "observed on Docker Engine 20.10";
     WillRunAgain = "will-run-again", "warning; info for a rollback":
@@ -289,6 +289,11 @@ codes! {
         "it keeps a database in /var/lib/postgresql/data (`pgdata`), and its update order is start-first: two servers would run on one data directory";
         "Press `U` in the plan, or add `--stop-first`; and set `order: stop-first` in the stack file.";
         "Dokploy/dokploy issue 4560; confirmed on Docker Engine 28.5.2";
+    DatabaseSlowStop = "database-slow-stop", "warning":
+        "The stop grace period of a database is a minute or more. Even stop-first, Docker waits only a minute for the old task: if the server needs longer, the new one starts on the same data directory.";
+        "it keeps a database in /var/lib/postgresql/data (`pgdata`), and may take 120 s to stop: after 60 s Docker starts the new server beside it";
+        "If it can need that long, scale it to 0, make the change, and scale it back. Otherwise acknowledge it.";
+        "SwarmKit's restart supervisor; confirmed on Docker Engine 28.5.2";
     SharedStorage = "shared-storage", "warning":
         "The tasks write to bind mounts or named volumes: a new task shares them with the present ones, or finds those of its own node.";
         "its tasks write to `/srv/uploads`: new ones write to the same data, or to that of another node";

@@ -64,7 +64,6 @@ pub enum Guess {
 }
 
 impl Finding {
-    /// Creates a finding without a hint and services.
     pub fn new(severity: Severity, code: Code, subject: impl Into<String>, message: impl Into<String>) -> Self {
         Self {
             code: code.name().to_owned(),
@@ -88,6 +87,13 @@ impl Finding {
     pub fn on(mut self, services: impl IntoIterator<Item = String>) -> Self {
         self.services = services.into_iter().collect();
         self
+    }
+
+    /// Puts the name of its service into the commands of its hint, if it concerns only one.
+    pub(crate) fn name_service(&mut self) {
+        if let [service] = &self.services[..] {
+            self.hint = self.hint.replace(" SERVICE`", &format!(" {}`", crate::sanitize::quoted(service)));
+        }
     }
 
     pub fn is(&self, code: Code) -> bool {
@@ -153,5 +159,22 @@ impl Merged {
         }
         let fresh = other.services.into_iter().filter(|service| self.services.insert(service.clone()));
         self.finding.services.extend(fresh);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hint_names_its_only_service() {
+        let hint = |services: &[&str]| {
+            let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").hint("`pinnace redeploy SERVICE`");
+            let mut finding = finding.on(services.iter().map(|name| (*name).to_owned()));
+            finding.name_service();
+            finding.hint
+        };
+        assert_eq!(hint(&["shop_web"]), "`pinnace redeploy shop_web`");
+        assert_eq!(hint(&["a", "b"]), "`pinnace redeploy SERVICE`");
     }
 }

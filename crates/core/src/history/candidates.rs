@@ -7,13 +7,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::history::service_steps::{THIS_MACHINE, replaced_images};
+use crate::history::service_steps::{THIS_MACHINE, replaced_images, unread};
 use crate::history::{
     CandidateSource, RollbackTarget, RunVerdict, ServiceChangeEntry, did_run, evidence, ran_on, run_time, steps,
 };
 use crate::image::{Digest, ImageRef, digest_of, same};
 use crate::image_tag::{constancy, family};
-use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, StepState};
+use crate::journal::{ExternalEvent, ExternalEventKind, StepState};
 use crate::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
@@ -31,11 +31,9 @@ pub struct RollbackCandidate {
     pub places: EditableFields,
     /// The image's digest; `None` if only a tag is known.
     pub digest: Option<Digest>,
-    /// The source of this knowledge.
     pub source: CandidateSource,
     /// The time at which the service is last known to have had the image; for a tag that it never had, the build time.
     pub last: Option<Time>,
-    /// The outcome of its run in the service.
     pub fared: ImageRunOutcome,
     /// The host names of the nodes that are known to have run it.
     pub nodes: Vec<String>,
@@ -95,14 +93,11 @@ pub fn earlier(world: &World, group: &GroupKey, service: &Service, facts: &Facts
 /// Returns the queries that are needed before the list of candidates is complete. Queries about a
 /// single candidate are in [`wants_of`].
 pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
-    let mut wants = BTreeSet::new();
+    let history = world.history(group);
+    let mut wants = unread(history, history.newest_first().take(CHANGES));
     if !world.knows_journal() {
         wants.insert(FactQuery::Journal);
     }
-    let history = world.history(group);
-    let unread = |entry: &&ChangeEntry| entry.record.is_none() && !history.is_gone(entry);
-    let records = history.newest_first().take(CHANGES).filter(unread);
-    wants.extend(records.map(|entry| FactQuery::Record(entry.slot.change.clone())));
     if !history.knows_sightings() {
         wants.insert(FactQuery::ExternalDeploys(group.clone()));
     }
@@ -165,7 +160,7 @@ pub(super) fn replaced_targets(world: &World, group: &GroupKey, service: &Servic
 /// Collects what is known of each image that the service had.
 fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<RunEvidence> {
     let mut traces = EvidenceList { list: Vec::new() };
-    let since = service.update.as_ref().and_then(|update| update.started).or(service.updated);
+    let since = service.last_update();
     let first = traces.note(&service.places, CandidateSource::Now);
     first.until = Some(now);
     let (steps, _) = steps(world, group, service);
@@ -245,9 +240,9 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
         })
     };
     // To roll back, an older version is more likely meant than a newer one.
-    let present = ImageRef::parse(service.image()).ok().and_then(|image| image.tag).unwrap_or_default();
+    let present = runs.tag.as_deref().unwrap_or_default();
     let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
-    rows.sort_by_key(|row| is_newer(&row.places.image, &present));
+    rows.sort_by_key(|row| is_newer(&row.places.image, present));
     rows
 }
 
@@ -264,7 +259,6 @@ fn is_newer(image: &str, than: &str) -> bool {
 struct RunEvidence {
     places: EditableFields,
     source: CandidateSource,
-    from: Option<Time>,
     until: Option<Time>,
     span: Option<Duration>,
 }
@@ -279,7 +273,7 @@ impl EvidenceList {
         let known = self.list.iter().position(|trace| same(&trace.places.image, &places.image));
         let at = known.unwrap_or_else(|| {
             let places = places.clone();
-            self.list.push(RunEvidence { places, source: source.clone(), from: None, until: None, span: None });
+            self.list.push(RunEvidence { places, source: source.clone(), until: None, span: None });
             self.list.len() - 1
         });
         let trace = &mut self.list[at];
@@ -343,10 +337,6 @@ impl RunEvidence {
     /// Adds a period in which the image ran; either end may be unknown.
     fn was(&mut self, from: Option<Time>, until: Option<Time>) {
         self.until = self.until.max(until).max(from);
-        self.from = match (self.from, from) {
-            (Some(one), Some(other)) => Some(one.min(other)),
-            (one, other) => one.or(other),
-        };
         // A single observation gives no run time.
         let span = from.zip(until).map(|(from, until)| until.since(from)).filter(|span| !span.is_zero());
         self.span = self.span.max(span);
@@ -416,12 +406,9 @@ impl RollbackCandidate {
     }
 }
 
-/// The availability of an image in its registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Pullable {
-    /// The registry has the image.
     Yes,
-    /// The registry does not have the image any more.
     Gone,
     /// The registry gave no answer; holds the reason.
     Unknown(String),

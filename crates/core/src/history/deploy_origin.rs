@@ -18,7 +18,6 @@ pub struct DeployOrigin {
     pub is_least: bool,
     /// The operator, or the likely client; empty if that is not known.
     pub by: String,
-    /// The id of the change in the journal.
     pub change: Option<ChangeId>,
 }
 
@@ -43,7 +42,7 @@ pub(crate) fn deploy_origin(world: &World, group: &GroupKey, service: &Service) 
         let (by, change) = (step.entry.slot.labels.by.clone(), Some(step.entry.slot.change.clone()));
         return DeployOrigin { since: step.at(), is_least: false, by, change };
     }
-    let updated = service.update.as_ref().and_then(|update| update.started).or(service.updated);
+    let updated = service.last_update();
     if service.previous.as_ref().is_some_and(|previous| !is(&previous.image)) {
         return DeployOrigin { since: updated, is_least: false, by: likely_client(service).to_owned(), change: None };
     }

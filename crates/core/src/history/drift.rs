@@ -26,7 +26,6 @@ pub struct Drift {
     pub since: Option<Time>,
     /// The time at which the service is last known to have had the demanded image.
     pub right: Option<Time>,
-    /// The likely author of the external change.
     pub by: DriftAuthor,
 }
 
@@ -65,11 +64,11 @@ impl Drift {
     /// Describes the drift in one sentence: the author and both times. It holds no
     /// ages, so that the text stays the same.
     pub fn describe(&self) -> String {
-        let at = |at: Option<Time>, word: &str| at.map(|at| format!("{word} {} {}", at.date(0), &at.clock(0)[..5]));
+        let at = |at: Option<Time>, word: &str| at.map(|at| format!("{word} {} {} UTC", at.date(0), &at.clock(0)[..5]));
         let likely = if self.by == DriftAuthor::StackDeploy { "likely " } else { "" };
         let mut parts = vec![format!("{likely}changed {}", self.by.describe())];
-        parts.extend(at(self.since, "seen since").map(|text| format!("{text} UTC")));
-        parts.extend(at(self.right, "last matched").map(|text| format!("{text} UTC")));
+        parts.extend(at(self.since, "seen since"));
+        parts.extend(at(self.right, "last matched"));
         parts.join(", ")
     }
 }
@@ -98,7 +97,7 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     if is_right(&due, has) {
         return None;
     }
-    let since = service.update.as_ref().and_then(|update| update.started).or(service.updated);
+    let since = service.last_update();
     let known = known(world, group, service, world.heard.unwrap_or_default());
     let right = known.iter().find(|one| is_right(&due, &one.places.image)).and_then(|one| one.last);
     // Its last task ended a little after the update that replaced it.
@@ -138,16 +137,11 @@ fn who(service: &Service, newest: Option<&ServiceChangeEntry<'_>>) -> DriftAutho
 /// Returns the likely author of a service's last update, if pinnace did not make it.
 pub(super) fn likely_author(service: &Service) -> DriftAuthor {
     match service.rollback() {
-        Some(RollbackOrigin::Engine) => return DriftAuthor::Engine,
-        Some(RollbackOrigin::Client) => return DriftAuthor::ServiceRollback,
-        None => {}
-    }
-    if service.is_stack_deployed() {
-        DriftAuthor::StackDeploy
-    } else if service.label(DATABASE).is_some_and(|id| !id.is_empty()) {
-        DriftAuthor::ControlPlane
-    } else {
-        DriftAuthor::Unknown
+        Some(RollbackOrigin::Engine) => DriftAuthor::Engine,
+        Some(RollbackOrigin::Client) => DriftAuthor::ServiceRollback,
+        None if service.is_stack_deployed() => DriftAuthor::StackDeploy,
+        None if service.label(DATABASE).is_some_and(|id| !id.is_empty()) => DriftAuthor::ControlPlane,
+        None => DriftAuthor::Unknown,
     }
 }
 

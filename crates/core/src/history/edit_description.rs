@@ -54,7 +54,6 @@ pub fn describe_edits(edits: &[SpecDifference]) -> String {
     replicas.into_iter().chain(others).map(|edit| describe_edit(edit, MOST_NAMES)).collect::<Vec<_>>().join("; ")
 }
 
-/// Returns the word for a field of a spec.
 pub(crate) fn field_word(path: &str) -> &str {
     let known = PARTS.iter().find(|(known, _)| *known == path).map(|(_, word)| *word);
     known.unwrap_or_else(|| path.rsplit('/').next().unwrap_or_default())
@@ -105,9 +104,9 @@ pub(super) fn describe_edit(edit: &SpecDifference, most: usize) -> String {
     match edit.names.as_slice() {
         [] => part.to_owned(),
         names if names.len() <= most => format!("{part} ({})", names.join(", ")),
-        [names @ .., _] => {
-            let shown: Vec<&str> = names.iter().take(most.saturating_sub(1)).map(String::as_str).collect();
-            format!("{part} ({}, and {} more)", shown.join(", "), edit.names.len() - shown.len())
+        names => {
+            let (shown, more) = names.split_at(most.saturating_sub(1));
+            format!("{part} ({}, and {} more)", shown.join(", "), more.len())
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::TimelineEntry;
 use crate::id::ServiceId;
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
-use crate::name_list::plural;
+use crate::name_list::counted;
 use crate::swarm::{GroupKey, GroupKind, HealthState};
 use crate::time::Time;
 
@@ -38,7 +38,7 @@ impl Episode<'_> {
                 _ => deployed.extend(event.service().map(|service| service.id)),
             }
         }
-        let services = |count: usize| format!("{count} {}", plural(count, "service"));
+        let services = |count| counted(count, "service");
         let trouble = match is_well_now.values().filter(|is_well| **is_well).count() {
             _ if is_well_now.is_empty() => String::new(),
             well if well == is_well_now.len() => format!("; {} lacked tasks, all recovered", services(well)),

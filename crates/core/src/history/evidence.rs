@@ -13,9 +13,7 @@ use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
-use crate::swarm::{
-    GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, ServiceMode, Task, TaskState,
-};
+use crate::swarm::{GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, Task, TaskState};
 use crate::time::{Time, age};
 use crate::world::World;
 
@@ -36,7 +34,6 @@ pub enum RunVerdict {
 /// The evidence about one image in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ImageEvidence {
-    /// The conclusion.
     pub verdict: RunVerdict,
     /// The longest proven run; `None` without one, or if its length is not known.
     pub longest: Option<Duration>,
@@ -113,8 +110,7 @@ pub(crate) fn did_run(task: &Task, service: &Service, now: Time) -> bool {
 
 /// Returns whether a task that ends with exit code 0 did what it was meant to do.
 fn may_complete(service: &Service) -> bool {
-    matches!(service.mode, ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob)
-        || service.restart != RestartCondition::Any
+    service.mode.is_job() || service.restart != RestartCondition::Any
 }
 
 /// Returns the evidence about an image, by text or digest, in a service.
@@ -218,25 +214,17 @@ fn has_tasks(world: &World, service: &Service) -> bool {
 
 /// Weighs runs against failures.
 fn conclude(runs: &[ProvenRun], failed: &[Option<Time>]) -> ImageEvidence {
-    let longest = runs.iter().filter_map(|run| run.length).max();
     let conclusive = || runs.iter().filter(|run| run.conclusive);
-    if conclusive().next().is_none() {
-        let verdict = match (failed.is_empty(), runs.is_empty()) {
-            (false, _) => RunVerdict::FailedHere,
-            (true, false) => RunVerdict::Ran,
-            (true, true) => RunVerdict::NotKnown,
-        };
-        return ImageEvidence {
-            verdict,
-            longest: longest.filter(|_| verdict == RunVerdict::Ran),
-            failed_last: false,
-            in_sibling: false,
-            was_missing: false,
-        };
-    }
+    let is_proven = conclusive().next().is_some();
+    let verdict = match (is_proven, failed.is_empty(), runs.is_empty()) {
+        (true, ..) | (false, true, false) => RunVerdict::Ran,
+        (false, false, _) => RunVerdict::FailedHere,
+        (false, true, true) => RunVerdict::NotKnown,
+    };
+    let longest = runs.iter().filter_map(|run| run.length).max().filter(|_| verdict == RunVerdict::Ran);
     let ended = conclusive().filter_map(|run| run.until).max();
-    let failed_last = failed.iter().flatten().max() > ended.as_ref();
-    ImageEvidence { verdict: RunVerdict::Ran, longest, failed_last, in_sibling: false, was_missing: false }
+    let failed_last = is_proven && failed.iter().flatten().max() > ended.as_ref();
+    ImageEvidence { verdict, longest, failed_last, in_sibling: false, was_missing: false }
 }
 
 /// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
@@ -248,12 +236,8 @@ fn replaced<'a>(
 ) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
     let steps = world.history(group).newest_first().flat_map(|entry| {
         let began = entry.slot.labels.at.or(entry.slot.created);
-        entry
-            .record
-            .iter()
-            .flat_map(|record| &record.plan.steps)
-            .filter_map(Step::service)
-            .map(move |step| (step, began))
+        let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
+        steps.filter_map(Step::service).map(move |step| (step, began))
     });
     steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
 }
@@ -429,12 +413,10 @@ pub(crate) fn is_known_beside_journal(
 pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<String> {
     let history = world.history(group);
     let named = history.newest_first().find(|entry| {
-        let plan = entry.record.iter().map(|record| &record.plan);
-        plan.into_iter().any(|plan| {
-            let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
-            steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
-                || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
-        })
+        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
+        let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
+        steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
+            || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
     });
     let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
     let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
@@ -449,6 +431,7 @@ pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, tex
 mod tests {
     use super::*;
     use crate::sample;
+    use crate::swarm::ServiceMode;
     use crate::world::Observation;
 
     fn world(service: &Service, tasks: Vec<Task>) -> World {

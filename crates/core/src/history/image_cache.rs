@@ -14,6 +14,9 @@ use crate::swarm::{GroupKey, NodeNames, Service, Task, TaskState};
 use crate::time::{Time, age};
 use crate::world::World;
 
+/// The most nodes that a sentence names.
+const NAMED: usize = 4;
+
 /// Returns the nodes on which tasks of a service can start now, sorted by host name, and for each whether the image is
 /// known to have been there. Empty for an image without a digest, because the image that its tag named at that time is
 /// unknown.
@@ -159,18 +162,13 @@ pub fn describe(lands: &[CandidateNode], now: Time) -> String {
     let verb = if lands.len() == 1 { "starts on" } else { "may start on" };
     let mut parts = Vec::new();
     if !ran.is_empty() {
-        parts.push(format!("{verb} {}, where the image ran: likely still cached", list(&ran)));
+        parts.push(format!("{verb} {}, where the image ran: likely still cached", join_names(&ran, NAMED)));
     }
     if !not.is_empty() {
         let verb = if parts.is_empty() { verb } else { "or on" };
-        parts.push(format!("{verb} {}, which may not have the image", list(&not)));
+        parts.push(format!("{verb} {}, which may not have the image", join_names(&not, NAMED)));
     }
     parts.join("; ")
-}
-
-/// Joins the names of nodes, or the first of many.
-fn list(names: &[String]) -> String {
-    join_names(names, 4)
 }
 
 #[cfg(test)]

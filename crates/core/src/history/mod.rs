@@ -24,18 +24,16 @@ mod service_update;
 mod target;
 mod timeline;
 
-pub use candidates::ImageRunOutcome;
-pub use candidates::Pullable;
 pub use candidates::{
-    CHANGES, EngineCopy, ListedRevision, RollbackCandidate, earlier, had_others, known, queries, wants_of,
+    CHANGES, EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, had_others, known,
+    queries, wants_of,
 };
 pub(crate) use deploy_origin::deploy_origin;
 pub use edit_description::describe_edits;
 pub(crate) use edit_description::{field_word, join_parts, part_words};
 pub use episodes::{Episode, episodes};
 pub use evidence::{ImageEvidence, RunVerdict, evidence, failed_here};
-pub(crate) use evidence::{claimed_by, is_known_beside_journal};
-pub(crate) use evidence::{did_run, last_healthy, ran_here, run_time};
+pub(crate) use evidence::{claimed_by, did_run, is_known_beside_journal, last_healthy, ran_here, run_time};
 pub use external_event_detection::external_events;
 pub(crate) use external_event_detection::{EventSearch, search_events};
 pub use health_watch::HealthWatch;
@@ -49,8 +47,8 @@ pub use revisions::{Revision, RevisionChange, changed_since_good, offered, revis
 pub(crate) use revisions::{has_own_trouble, is_failing, is_revision_id, last_good};
 pub use rollback_target::RollbackTarget;
 pub use rolled_back::RolledBack;
-pub(crate) use service_steps::redone;
 pub use service_steps::{CandidateSource, ServiceChangeEntry, steps};
+pub(crate) use service_steps::{redone, unread};
 pub use target::{TargetSearch, undoes_rollback, way_back};
 pub(crate) use target::{image_way_back, journal_way, was_rolled_back};
 pub use timeline::{TimelineEntry, incident_timeline, since, timeline};

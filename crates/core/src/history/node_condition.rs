@@ -18,11 +18,9 @@ use crate::world::World;
 pub struct NodeCondition {
     /// The condition in one word: `down`, `drained` or `paused`, or another state of the engine.
     pub label: String,
-    /// The origin, as far as it is known.
     pub origin: ConditionOrigin,
 }
 
-/// The origin of a node's condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConditionOrigin {
     /// A change of pinnace.
@@ -141,19 +139,15 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
         Err(_) => return ConditionOrigin::Reading,
         Ok(entry) => entry,
     };
-    // After the change, the node was found in another condition: another client set the present one.
-    let was_other_since = |entry: &ChangeEntry| {
-        let ended = entry.slot.written.or(entry.slot.created).filter(|_| entry.slot.labels.state.is_terminal());
-        let other = other.and_then(|at| found.get(at));
-        ended.zip(other).is_some_and(|(ended, (at, _))| at.since(ended) > TOLERANCE)
-    };
-    // A node that takes no tasks gets none: a later one proves that another client activated it in between.
+    // If the node was found in another condition after the change, another client set the present one. A node that takes no
+    // tasks gets none, so a later task proves as well that another client activated it in between.
+    let found_other = other.map(|at| found[at].0);
     let took_task = newest_task(world, &node.id);
-    let took_tasks_since = |entry: &ChangeEntry| {
+    let is_superseded = |entry: &ChangeEntry| {
         let ended = entry.slot.written.or(entry.slot.created).filter(|_| entry.slot.labels.state.is_terminal());
-        ended.zip(took_task).is_some_and(|(ended, created)| created.since(ended) > TOLERANCE)
+        ended.zip(found_other.max(took_task)).is_some_and(|(ended, at)| at.since(ended) > TOLERANCE)
     };
-    if let Some(entry) = entry.filter(|entry| !was_other_since(entry) && !took_tasks_since(entry)) {
+    if let Some(entry) = entry.filter(|entry| !is_superseded(entry)) {
         let labels = &entry.slot.labels;
         let at = entry.slot.created.or(labels.at);
         return ConditionOrigin::Change { at, by: operator_name(&labels.by), why: labels.why.clone() };

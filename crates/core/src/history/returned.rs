@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::service_steps::unread;
 use crate::change::OperatorCommand;
 use crate::id::{ChangeId, ServiceId};
 use crate::image::{ImageRef, apart, same};
@@ -145,12 +146,6 @@ fn is_same_build(one: &str, other: &str) -> bool {
 
 fn is_same_revision(one: &SpecCopy, other: &SpecCopy) -> bool {
     one.template == other.template && one.outer.iter().zip(&other.outer).all(|(one, other)| one == other)
-}
-
-/// Returns queries for the records of these changes that were not read yet.
-fn unread<'a>(history: &GroupHistory, entries: impl Iterator<Item = &'a ChangeEntry>) -> BTreeSet<FactQuery> {
-    let unread = entries.filter(|entry| entry.record.is_none() && !history.is_gone(entry));
-    unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
 }
 
 impl<'a> RollbackStep<'a> {

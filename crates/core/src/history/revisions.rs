@@ -36,7 +36,6 @@ pub(crate) fn is_revision_id(text: &str) -> bool {
 pub struct Revision {
     /// The image, the platforms and the force counter.
     pub places: EditableFields,
-    /// Where the copy is.
     pub source: CandidateSource,
     pub verdict: RunVerdict,
     /// The time at which the service last had it.

@@ -6,12 +6,10 @@ use crate::id::ChangeId;
 use crate::swarm::EditableFields;
 use crate::time::Time;
 
-/// A rollback target with its source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTarget {
     /// The values of the editable fields that the rollback restores.
     pub places: EditableFields,
-    /// The source from which the target is known.
     pub source: CandidateSource,
     /// The id of the change that the rollback undoes; `None` if it goes back to an image, whatever replaced that.
     pub undoes: Option<ChangeId>,

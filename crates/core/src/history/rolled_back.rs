@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::service_steps::unread;
 use crate::image::{Digest, ImageRef};
 use crate::journal::StepState;
 use crate::registry::FactQuery;
@@ -16,9 +17,9 @@ impl RolledBack {
     /// Returns the queries for the records of a group that are not read yet.
     pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
         let history = world.history(group);
-        let unread = history.newest_first().filter(|entry| entry.record.is_none() && !history.is_gone(entry));
-        let journal = (!world.knows_journal() && world.journal_fault().is_none()).then_some(FactQuery::Journal);
-        unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).chain(journal).collect()
+        let mut queries = unread(history, history.newest_first());
+        queries.extend((!world.knows_journal() && world.journal_fault().is_none()).then_some(FactQuery::Journal));
+        queries
     }
 
     /// Finds them in the journal, where the newest word about an image counts, and in the engine's own last rollback.
@@ -41,13 +42,8 @@ impl RolledBack {
                 is_back.entry(image).or_insert(*word);
             }
         }
-        Self(
-            is_back
-                .into_iter()
-                .filter(|(_, is_back)| *is_back)
-                .filter_map(|(image, _)| ImageRef::parse(image).ok())
-                .collect(),
-        )
+        is_back.retain(|_, is_back| *is_back);
+        Self(is_back.into_keys().filter_map(|image| ImageRef::parse(image).ok()).collect())
     }
 
     /// Returns whether an image is one of them: by digest if both are known, since a tag may have been built again.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::id::ChangeId;
-use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState};
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, GroupHistory, StepState};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit};
 use crate::registry::FactQuery;
@@ -18,7 +18,6 @@ use crate::world::World;
 pub enum CandidateSource {
     /// A change in the journal; holds its id.
     Change(ChangeId),
-    /// The engine's previous spec.
     EnginePrevious,
     /// An old task in the service's task history.
     OldTask,
@@ -46,7 +45,6 @@ impl CandidateSource {
         }
     }
 
-    /// Returns the id of the change, if the source is one.
     pub fn change(&self) -> Option<&ChangeId> {
         if let Self::Change(change) = self { Some(change) } else { None }
     }
@@ -63,6 +61,15 @@ impl CandidateSource {
             Self::Registry => "known from the registry's tags".to_owned(),
         }
     }
+}
+
+/// Returns the queries for the records of these changes that were not read yet.
+pub(crate) fn unread<'a>(
+    history: &GroupHistory,
+    entries: impl Iterator<Item = &'a ChangeEntry>,
+) -> BTreeSet<FactQuery> {
+    let unread = entries.filter(|entry| entry.record.is_none() && !history.is_gone(entry));
+    unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
 }
 
 /// The observer of the events in this machine's log.
@@ -101,7 +108,6 @@ pub(super) fn unit_of<'a>(
 
 /// A change that edited a service, with the service's editable fields before and after it.
 pub struct ServiceChangeEntry<'a> {
-    /// The journal's entry of the change.
     pub entry: &'a ChangeEntry,
     /// The state of the step that edits the service.
     pub state: StepState,

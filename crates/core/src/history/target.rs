@@ -19,11 +19,9 @@ use crate::history::{ImageEvidence, evidence};
 use crate::id::ChangeId;
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
-use crate::plan::Restore;
-use crate::plan::{PlanKind, Step};
+use crate::plan::{PlanKind, Restore, Step};
 use crate::registry::{FactQuery, Facts};
-use crate::swarm::EditableFields;
-use crate::swarm::{GroupKey, Service};
+use crate::swarm::{EditableFields, GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 
@@ -50,22 +48,7 @@ impl RollbackTarget {
             other => format!("{}; {}", past.describe(), other.describe()),
         }
     }
-}
 
-/// The result of the search for a service's rollback target.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TargetSearch {
-    /// The target was found.
-    Found(Box<RollbackTarget>),
-    /// The service was already rolled back by this change, and still runs its result.
-    AlreadyRolledBack(ChangeId),
-    /// No earlier image is proven to have run well.
-    NoneKnown,
-    /// The search needs the answers to these queries first.
-    Needs(BTreeSet<FactQuery>),
-}
-
-impl RollbackTarget {
     /// Returns whether the target may be another tag of the build that the service has: of one of them, the digest is not known.
     pub fn may_be_present_build(&self, world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> bool {
         let images = [self.places.image.as_str(), service.image()];
@@ -91,6 +74,18 @@ impl RollbackTarget {
         let images = [self.places.image.as_str(), service.image()].into_iter().filter(is_open);
         images.map(|image| FactQuery::Image(image.to_owned())).collect()
     }
+}
+
+/// The result of the search for a service's rollback target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum TargetSearch {
+    Found(Box<RollbackTarget>),
+    /// The service was already rolled back by this change, and still runs its result.
+    AlreadyRolledBack(ChangeId),
+    /// No earlier image is proven to have run well.
+    NoneKnown,
+    /// The search needs the answers to these queries first.
+    Needs(BTreeSet<FactQuery>),
 }
 
 /// What is known of the builds that references name.

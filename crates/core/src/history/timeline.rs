@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use super::edit_description::{action_word, describe_edit, describe_edits};
 use super::external_event_detection::is_explained;
-use crate::image::{apart, short};
+use crate::image::{apart, short, without_digest};
 use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
-use crate::name_list::plural;
+use crate::name_list::counted;
 use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
 use crate::sanitize::clean;
 use crate::swarm::{GroupKey, GroupKind};
@@ -21,7 +21,6 @@ use crate::world::World;
 /// A change or an event, in the order of time.
 #[derive(Clone, Copy, Debug)]
 pub enum TimelineEntry<'a> {
-    /// A change of the journal.
     Change(&'a ChangeEntry),
     /// An event that no change explains.
     Event(&'a ExternalEvent),
@@ -248,11 +247,6 @@ impl<'a> TimelineEntry<'a> {
     }
 }
 
-/// Returns the image text up to the digest, which is too long for a line.
-fn without_digest(image: &str) -> &str {
-    image.split('@').next().unwrap_or(image)
-}
-
 /// Describes in one line what a change did.
 fn describe_change(entry: &ChangeEntry) -> String {
     if entry.slot.is_foreign() {
@@ -272,20 +266,16 @@ fn describe_change(entry: &ChangeEntry) -> String {
     };
     let Values { from, to } = first.values(short);
     if first.image().is_none() {
-        return clean(&match active.as_slice() {
-            [unit] => format!("{}: {from} → {to}", unit.member),
-            [_, others @ ..] => format!("{}: {from} → {to}, and {} more", first.member, others.len()),
-            [] => String::new(),
-        });
+        let more = if active.len() == 1 { String::new() } else { format!(", and {} more", active.len() - 1) };
+        return clean(&format!("{}: {from} → {to}{more}", first.member));
     }
     let target = |step: &Step| step.values(str::to_owned).to;
     let same = active.iter().all(|step| target(step) == target(first));
     let word = record.plan.image_verb();
     let more = if same { String::new() } else { " and others".to_owned() };
     let image = first.parts_alone().map_or(to, |parts| format!("the earlier {parts}"));
-    let count = active.len();
     clean(&match active.as_slice() {
         [unit] => format!("{}: {word}{image}", unit.member),
-        _ => format!("{word}{image}{more} · {count} {}", plural(count, "service")),
+        _ => format!("{word}{image}{more} · {}", counted(active.len(), "service")),
     })
 }

@@ -10,7 +10,6 @@ use crate::registry::{
     base_verdict, is_layered_on, names_base,
 };
 
-/// The result of a comparison.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ImageMatch {
     /// The image is a searched one; the text says why, if its name does not.

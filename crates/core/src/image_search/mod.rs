@@ -20,13 +20,9 @@ use crate::world::World;
 /// A service that has the image, or had it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageUse {
-    /// The service's group.
     pub group: GroupKey,
-    /// The service's name.
     pub service: String,
-    /// The image reference.
     pub image: String,
-    /// The state of the image in the service.
     pub state: ImageUseState,
     /// The host names of the nodes that run it, or that ran it.
     pub nodes: Vec<String>,
@@ -44,7 +40,6 @@ pub struct ImageUse {
     pub detail: String,
 }
 
-/// The state of a found image in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ImageUseState {
     /// Tasks run it.
@@ -95,11 +90,8 @@ pub struct UndecidedImage {
     pub reason: String,
     /// Set if the service had the image earlier, and has another one now.
     pub is_earlier: bool,
-    /// The service's group.
     pub group: GroupKey,
-    /// The service's name.
     pub service: String,
-    /// The image reference.
     pub image: String,
 }
 
@@ -108,7 +100,6 @@ pub struct UndecidedImage {
 pub struct SearchResult {
     /// The services with the image: those that run it first.
     pub found: Vec<ImageUse>,
-    /// The images that could not be compared.
     pub undecided: Vec<UndecidedImage>,
     /// The other repositories in use whose name ends like the searched one: `ghcr.io/acme/api` for `api`.
     pub similar: BTreeSet<String>,
@@ -259,7 +250,6 @@ fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> N
     }
 }
 
-/// The images to search for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SearchSubject {
     /// An image by its digest: that of an index, or of one of its images.
@@ -300,10 +290,6 @@ impl SearchSubject {
         Ok(image.digest.clone().map_or(Self::Image(image), Self::Digest))
     }
 
-    /// Parses the reference of a base image.
-    ///
-    /// # Errors
-    /// If the text is not a reference.
     pub fn base(text: &str) -> Result<Self, RefError> {
         ImageRef::parse(text).map(Self::Base)
     }

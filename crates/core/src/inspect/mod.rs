@@ -15,7 +15,6 @@ use crate::registry::{BaseStatus, FactQuery, base_verdict};
 /// A reference, the options of an inspection, and the facts known so far.
 #[derive(Clone, Copy, Debug)]
 pub struct InspectionInput<'a> {
-    /// The reference to inspect.
     pub image: &'a ImageRef,
     /// Cached registry answers about images.
     pub facts: &'a Facts,
@@ -24,36 +23,29 @@ pub struct InspectionInput<'a> {
     pub platform: Option<&'a Platform>,
     /// The base image from the pins, used if the image names none.
     pub base: Option<&'a str>,
-    /// The contract to check the image against, if any.
     pub contract: Option<&'a Contract>,
     /// Files read so far, by the digest of the image's manifest.
     pub files: &'a BTreeMap<Digest, ImageFilesState>,
 }
 
-/// The reason why information is missing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MissingInfo {
-    /// A look-up that is not answered yet.
     Pending,
-    /// A look-up that failed, with its reason.
     Failed(LookupError),
     /// An image that does not support the requested platform: that platform, and the supported ones.
     OtherPlatforms(Platform, Vec<Platform>),
 }
 
-/// The result of a contract check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ContractVerdict {
     /// No broken rule; `false` if the contract has rules about files and not all files were read.
     Kept(bool),
-    /// One or more broken rules.
     Broken(Vec<ContractViolation>),
 }
 
 /// One platform of an image.
 #[derive(Clone, Copy, Debug)]
 pub struct PlatformDetails<'a> {
-    /// The platform, if known.
     pub platform: Option<&'a Platform>,
     /// The variant of the architecture, such as `v8`; may be empty.
     pub variant: &'a str,
@@ -112,7 +104,6 @@ impl<'a> InspectionInput<'a> {
         Ok(images(about).filter(wanted).map(made).collect())
     }
 
-    /// Returns the base image from the pins, or else from the configuration.
     /// Returns who signed the image, or why no signature counts; `None` without a rule of trust, and while that is asked.
     fn signed(&self) -> Option<crate::registry::signature::Signed> {
         match self.facts.signature(&self.facts.signature_query(self.image)?) {
@@ -122,6 +113,7 @@ impl<'a> InspectionInput<'a> {
         }
     }
 
+    /// Returns the base image from the pins, or else from the configuration.
     fn base_named(&self) -> Option<&'a str> {
         self.base.or_else(|| self.facts.base_of(self.image))
     }
@@ -193,7 +185,6 @@ fn images(about: &ImageInfo) -> impl Iterator<Item = &IndexEntry> {
     about.entries.iter().filter(|entry| entry.kind.is_empty())
 }
 
-/// Returns the platforms that an image supports.
 fn platforms(about: &ImageInfo) -> Vec<Platform> {
     let own = about.platform.iter().filter(|_| about.entries.is_empty());
     images(about).filter_map(|entry| entry.platform.as_ref()).chain(own).cloned().collect()

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::{ContractVerdict, InspectionInput, MissingInfo, PlatformDetails, images, platforms};
 use crate::check::failure;
 use crate::image_tag::constancy;
+use crate::name_list::counted;
 use crate::registry::{
     BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress,
 };
@@ -14,16 +15,12 @@ use crate::time::{Time, age};
 /// The meaning of a line, for its color.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LineTone {
-    /// Ordinary text.
     #[default]
     Plain,
     /// Secondary or pending information.
     Quiet,
-    /// A good state.
     Good,
-    /// A warning.
     Warn,
-    /// An error.
     Bad,
 }
 
@@ -34,7 +31,6 @@ pub struct LabelledLine {
     pub key: String,
     /// The text, without control characters.
     pub text: String,
-    /// The meaning of the line.
     pub tone: LineTone,
 }
 
@@ -48,7 +44,7 @@ pub struct Section {
 }
 
 fn line(key: impl Into<String>, text: impl Into<String>) -> LabelledLine {
-    LabelledLine { key: key.into(), text: text.into(), tone: LineTone::Plain }
+    toned(LineTone::Plain, key, text)
 }
 
 fn toned(tone: LineTone, key: impl Into<String>, text: impl Into<String>) -> LabelledLine {
@@ -116,7 +112,6 @@ impl InspectionInput<'_> {
                 });
                 lines.extend(self.based(now, offset));
             }
-            Err(lack @ MissingInfo::OtherPlatforms(..)) => lines.extend(self.lack(&lack)),
             // The lines for `about` already gave this reason.
             Err(_) if self.image_info().is_err() => {}
             Err(lack) => lines.extend(self.lack(&lack)),
@@ -339,8 +334,4 @@ pub fn file(file: &FileEntry) -> LabelledLine {
         FileKind::File | FileKind::Dir => size(file.size),
     };
     line(format!("{key:>8}"), &file.path)
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

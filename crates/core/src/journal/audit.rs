@@ -54,7 +54,6 @@ pub enum JournalRepair {
     Keep(String),
 }
 
-/// A faulty entry of the journal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FaultyEntry {
     /// The name of the config.
@@ -72,7 +71,6 @@ pub struct FaultyEntry {
 /// The place of the journal's entries; it decides the commands for an operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum JournalPlace {
-    /// The configs of the swarm.
     Swarm,
     /// The files of this folder.
     Folder(String),
@@ -121,7 +119,7 @@ impl AuditedConfig {
         data: &[u8],
     ) -> Option<Self> {
         let content = if name.starts_with(SLOT) {
-            slot(id, index, created, name, labels, data)
+            slot(ChangeSlot::read(id, index, created, name, labels), name, labels, data)
         } else if name.starts_with(RECORD) {
             record(data)
         } else if name.starts_with(LOG) {
@@ -133,21 +131,14 @@ impl AuditedConfig {
     }
 }
 
-fn slot(
-    id: &str,
-    index: u64,
-    created: Option<Time>,
-    name: &str,
-    labels: &BTreeMap<String, String>,
-    data: &[u8],
-) -> AuditedContent {
+fn slot(read: Option<ChangeSlot>, name: &str, labels: &BTreeMap<String, String>, data: &[u8]) -> AuditedContent {
     #[derive(serde::Deserialize)]
     struct SlotData {
         change: ChangeId,
     }
     let version = labels.get(LABEL_V).and_then(|v| v.parse::<u32>().ok());
     if version.is_some_and(|v| v > VERSION) {
-        return AuditedContent::Newer(ChangeSlot::read(id, index, created, name, labels).map(Box::new));
+        return AuditedContent::Newer(read.map(Box::new));
     }
     let (group, number) = name.trim_start_matches(SLOT).rsplit_once('.').unwrap_or_default();
     let text = labels.get("pinnace.text").and_then(|text| GroupKey::parse(text));
@@ -168,7 +159,7 @@ fn slot(
             Ok(_) => None,
         },
     };
-    match (why, ChangeSlot::read(id, index, created, name, labels)) {
+    match (why, read) {
         (None, Some(slot)) => AuditedContent::Slot(Box::new(slot)),
         (why, _) => AuditedContent::BadSlot {
             why: why.unwrap_or_else(|| "it cannot be read".to_owned()),

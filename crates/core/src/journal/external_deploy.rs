@@ -19,7 +19,6 @@ use crate::time::Time;
 pub struct ExternalDeploy {
     /// The id of the record that holds the observation.
     pub record: ChangeId,
-    /// The engine's id of the service.
     pub service_id: ServiceId,
     /// The service's name.
     pub service: String,

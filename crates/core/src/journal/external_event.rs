@@ -24,24 +24,20 @@ pub struct ExternalEvent {
     /// The author, as far as it is known; empty if it is not.
     #[serde(default)]
     pub by: String,
-    /// The kind of the event, with its data.
     #[serde(flatten)]
     pub what: ExternalEventKind,
 }
 
-/// The kinds of things that happen outside of changes.
+/// The kinds of things that happen outside of changes. The fields about a service are those of [`EventService`], with its name in
+/// `service`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum ExternalEventKind {
     /// Another client gave a service another image.
     Deployed {
-        /// The service's group.
         group: GroupKey,
-        /// The engine's id of the service.
         service_id: ServiceId,
-        /// The service's name.
         service: String,
-        /// The member of the group that the service belongs to.
         member: String,
         /// The image reference before.
         from: String,
@@ -53,13 +49,9 @@ pub enum ExternalEventKind {
     },
     /// Another client created or removed a service, or edited it and left its image.
     Service {
-        /// The service's group.
         group: GroupKey,
-        /// The engine's id of the service.
         service_id: ServiceId,
-        /// The service's name.
         service: String,
-        /// The member of the group that the service belongs to.
         member: String,
         /// What was done.
         action: ServiceAction,
@@ -74,20 +66,15 @@ pub enum ExternalEventKind {
     },
     /// The engine rolled a service's update back automatically.
     EngineRolledBack {
-        /// The service's group.
         group: GroupKey,
-        /// The engine's id of the service.
         service_id: ServiceId,
-        /// The service's name.
         service: String,
-        /// The member of the group that the service belongs to.
         member: String,
         /// The image reference after the rollback.
         to: String,
     },
     /// A node takes other work than before, or none; or a client changed its role or labels.
     Node {
-        /// The engine's id of the node.
         id: NodeId,
         /// The host name.
         name: String,
@@ -100,13 +87,9 @@ pub enum ExternalEventKind {
     },
     /// A service came into trouble, or out of it.
     Health {
-        /// The service's group.
         group: GroupKey,
-        /// The engine's id of the service.
         service_id: ServiceId,
-        /// The service's name.
         service: String,
-        /// The member of the group that the service belongs to.
         member: String,
         /// The state since then, in the words of [`HealthState::label`](crate::swarm::HealthState::label).
         state: String,
@@ -119,7 +102,6 @@ pub enum ExternalEventKind {
     },
     /// A registry that services run from stopped answering this machine, or answers again.
     Registry {
-        /// The registry's host.
         host: String,
         /// `unreachable` or `reachable`.
         condition: String,
@@ -134,16 +116,13 @@ pub enum ExternalEventKind {
 #[serde(rename_all = "kebab-case")]
 pub enum ServiceAction {
     Created,
-    /// It edited the service's spec.
     Edited,
     Removed,
 }
 
-/// The service that an event is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventService<'a> {
     pub group: &'a GroupKey,
-    /// The engine's id of the service.
     pub id: &'a ServiceId,
     pub name: &'a str,
     /// The member of the group that the service belongs to.
@@ -315,10 +294,13 @@ impl ExternalEvent {
         }
     }
 
+    fn is_removal(&self) -> bool {
+        matches!(self.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. })
+    }
+
     /// Returns whether both tell the same. A service is removed only once.
     pub(super) fn repeats(&self, other: &Self) -> bool {
-        let is_removal = matches!(self.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. });
-        self.says_the_same(other) && (is_removal || self.when().may_be_again(other.when()))
+        self.says_the_same(other) && (self.is_removal() || self.when().may_be_again(other.when()))
     }
 
     /// Returns whether this is the same deploy or edit as the other event, now with its time.
@@ -353,8 +335,8 @@ impl<'a> KnownEvents<'a> {
     /// Returns when an earlier service of the same name was removed last, by this machine's clock.
     pub(crate) fn removal_before(&self, service: &Service) -> Option<Time> {
         let is_it = |event: &&ExternalEvent| {
-            let is_removal = matches!(event.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. });
-            is_removal && event.service().is_some_and(|other| other.name == service.name && other.id != &service.id)
+            event.is_removal()
+                && event.service().is_some_and(|other| other.name == service.name && other.id != &service.id)
         };
         self.all.iter().rev().find(is_it).map(|event| event.at)
     }
@@ -399,7 +381,7 @@ pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>
     let (mut subjects, mut gone, mut kept) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
     for (nth, event) in std::mem::take(all).into_iter().rev().enumerate() {
         let (aspect, id) = event.subject();
-        if matches!(event.what, ExternalEventKind::Service { action: ServiceAction::Removed, .. }) {
+        if event.is_removal() {
             gone.insert(id.to_owned());
         }
         let is_newest = subjects.insert((aspect, id.to_owned()));

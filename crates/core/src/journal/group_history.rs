@@ -148,25 +148,18 @@ impl GroupHistory {
 
     /// Adds a change's record; `None` means that it does not exist.
     pub(crate) fn learn_record(&mut self, change: &ChangeId, record: Option<ChangeRecord>) {
-        match record {
-            Some(record) => {
-                for entry in self.entries.values_mut().filter(|entry| entry.slot.change == *change) {
-                    if entry.slot.is_described_by(&record) {
-                        entry.record = Some(record.clone());
-                        continue;
-                    }
-                    let why = format!(
-                        "it belongs to change {} of {}",
-                        record.plan.parent.saturating_add(1),
-                        record.plan.group
-                    );
-                    let record = UnreadableRecord { config: format!("{RECORD}{change}"), why, is_newer: false };
-                    self.misplaced.insert(entry.slot.seq, (change.to_owned(), record));
-                }
+        let Some(record) = record else {
+            self.gone.insert(change.to_owned());
+            return;
+        };
+        for entry in self.entries.values_mut().filter(|entry| entry.slot.change == *change) {
+            if entry.slot.is_described_by(&record) {
+                entry.record = Some(record.clone());
+                continue;
             }
-            None => {
-                self.gone.insert(change.to_owned());
-            }
+            let why = format!("it belongs to change {} of {}", record.plan.parent.saturating_add(1), record.plan.group);
+            let record = UnreadableRecord { config: format!("{RECORD}{change}"), why, is_newer: false };
+            self.misplaced.insert(entry.slot.seq, (change.to_owned(), record));
         }
     }
 
@@ -217,7 +210,6 @@ impl GroupHistory {
         self.gone.contains(&entry.slot.change) || self.unreadable(entry).is_some()
     }
 
-    /// Returns the changes, newest first.
     pub fn newest_first(&self) -> impl Iterator<Item = &ChangeEntry> {
         self.entries.values().rev()
     }
@@ -257,13 +249,11 @@ impl GroupHistory {
     ///
     /// `Err` holds the id of a change whose record must be read first.
     pub fn pins(&self) -> Result<Option<&str>, &ChangeId> {
-        match self.in_force() {
-            None => Ok(None),
-            Some(entry) => match &entry.record {
-                Some(record) => Ok(record.plan.pins_after.as_deref()),
-                None if self.is_gone(entry) => Ok(None),
-                None => Err(&entry.slot.change),
-            },
+        let Some(entry) = self.in_force() else { return Ok(None) };
+        match &entry.record {
+            Some(record) => Ok(record.plan.pins_after.as_deref()),
+            None if self.is_gone(entry) => Ok(None),
+            None => Err(&entry.slot.change),
         }
     }
 }

@@ -29,7 +29,6 @@ pub struct LocalEvent {
     /// The group that the change belongs to; `None` for an event of a node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<GroupKey>,
-    /// The event's kind, with its data.
     #[serde(flatten)]
     pub what: AnyLoggedEventKind,
 }
@@ -77,10 +76,7 @@ pub enum LoggedEventKind {
         text: String,
     },
     /// The change ended.
-    End {
-        /// The outcome.
-        state: ChangeState,
-    },
+    End { state: ChangeState },
     /// An external deploy that a console observed; it belongs to no change.
     Seen {
         /// The record of kind `seen`.
@@ -155,7 +151,6 @@ pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(Servic
 /// A change as the local log knows it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LoggedChange {
-    /// The group that the change belongs to.
     pub group: GroupKey,
     /// The change's record; `None` if its line is lost, or if only later events were written on this
     /// machine.

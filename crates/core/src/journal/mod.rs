@@ -16,17 +16,14 @@ mod watched_time;
 
 pub use audit::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
 pub use external_deploy::{ExternalDeploy, sightings};
-pub use external_event::unknown_events;
-pub(crate) use external_event::{EventAspect, EventTime, is_well, may_be_same_revision};
-pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction};
-pub(crate) use external_event::{KnownEvents, add_events};
+pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events, is_well, may_be_same_revision};
+pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
 pub use hold::{HELD, HoldState};
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
-pub use slot::operator_name;
-pub use slot::{ChangeSlot, SlotContent, slot_name};
-pub use slot::{OperatorCommandEntry, TAKEOVER};
-pub use slot::{STILL, SlotIdleTimer};
+pub use slot::{
+    ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
+};
 pub use temporary_policy::TemporaryPolicy;
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
@@ -65,9 +62,10 @@ pub fn short_id(change: &str) -> String {
 }
 
 /// The state of a step; a slot stores one letter per step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum StepState {
     /// The initial state: the service was not touched.
+    #[default]
     #[serde(rename = "-")]
     Untouched,
     /// The update is being posted, or its rollout is being watched.
@@ -118,9 +116,10 @@ impl StepState {
 }
 
 /// The direction of a POST: forward to the plan's target, or back to the original values.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Direction {
     /// Forward to the target.
+    #[default]
     #[serde(rename = "to")]
     Forward,
     /// Back to the original values.
@@ -135,7 +134,6 @@ pub struct UpdateIntent {
     pub unit: usize,
     /// The service's version index that the POST is made at.
     pub index: u64,
-    /// Forward to the target, or back.
     pub direction: Direction,
 }
 

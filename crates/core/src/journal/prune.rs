@@ -24,11 +24,9 @@ pub struct StoredConfig {
     pub id: String,
     /// The size of data, name and labels, in bytes.
     pub bytes: usize,
-    /// The parsed content.
     pub part: JournalEntryContent,
 }
 
-/// The content of a journal config.
 #[derive(Clone, Debug, PartialEq)]
 pub enum JournalEntryContent {
     /// The state of one change.

@@ -63,7 +63,6 @@ pub struct SlotContent {
     pub extra: BTreeMap<String, String>,
 }
 
-/// Returns the config name of a group's slot.
 pub fn slot_name(group: &GroupKey, seq: u64) -> String {
     format!("{SLOT}{}.{seq}", group.hash())
 }
@@ -182,17 +181,14 @@ impl ChangeSlot {
             owner: take("pinnace.owner"),
             beat: take("pinnace.beat").parse().unwrap_or(0),
             state: ChangeState::from_word(&take("pinnace.state")).unwrap_or(ChangeState::Running),
-            units: take("pinnace.units")
-                .chars()
-                .map(|c| StepState::from_letter(c).unwrap_or(StepState::Untouched))
-                .collect(),
+            units: take("pinnace.units").chars().map(|c| StepState::from_letter(c).unwrap_or_default()).collect(),
             post: UpdateIntent::parse(&take("pinnace.post")),
             by: take("pinnace.by"),
             why: take("pinnace.why"),
             at: Time::parse(&take("pinnace.at")),
             sum: take("pinnace.sum"),
             home: take("pinnace.home"),
-            extra: BTreeMap::new(),
+            extra: left,
         };
         Some(Self {
             config: config.to_owned(),
@@ -203,7 +199,7 @@ impl ChangeSlot {
             v,
             change: change.into(),
             group_hash: group_hash.to_owned(),
-            labels: SlotContent { extra: left, ..read },
+            labels: read,
         })
     }
 
@@ -234,11 +230,7 @@ impl ChangeSlot {
 
 /// Truncates a text to at most `most` bytes, at a character boundary.
 pub(crate) fn truncated(text: &str, most: usize) -> String {
-    let mut end = text.len().min(most);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    text[..end].to_owned()
+    text[..text.floor_char_boundary(most)].to_owned()
 }
 
 // The orders that a slot names: who pressed what, and who took the change over. Every manager reads them with the slot, also

@@ -11,7 +11,6 @@ const SILENT: Duration = Duration::from_secs(150);
 /// A time at which a console or a verb watched the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchedTime {
-    /// The beginning.
     pub from: Time,
     /// The end; for a watcher that still runs or was killed, its last sign of life.
     pub until: Time,
@@ -24,7 +23,6 @@ pub struct WatchedTime {
 pub struct UnwatchedTime {
     /// The beginning; `None` if no earlier watcher is known.
     pub from: Option<Time>,
-    /// The end.
     pub until: Time,
 }
 

@@ -6,25 +6,21 @@ use super::StyledText;
 use crate::sanitize::clean;
 use crate::time::Time;
 
-/// A line of a task's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
     /// The time by the node's clock; `None` if the line has none.
     pub at: Option<Time>,
     /// The task that wrote the line.
     pub task: Arc<LoggedTask>,
-    /// The stream of the line.
     pub origin: LogOrigin,
     /// The text, cleaned, with its colours.
     pub text: StyledText,
 }
 
-/// The stream of a log line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogOrigin {
     /// The container's standard output, or its terminal.
     Out,
-    /// The container's standard error.
     Err,
     /// The engine itself, which reports why it cannot read a log.
     Engine,
@@ -35,7 +31,6 @@ pub enum LogOrigin {
 pub struct LoggedTask {
     /// The task's id; empty for lines of the engine itself.
     pub id: String,
-    /// The name of its service.
     pub service: String,
     /// The member of the group that the service belongs to.
     pub member: String,
@@ -81,7 +76,6 @@ pub struct LogGap {
 /// A report of a reader of logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogNews {
-    /// More lines.
     Lines {
         /// The lines; those of one task are in their order.
         lines: Vec<LogEntry>,

@@ -50,7 +50,6 @@ impl<T> ReorderBuffer<T> {
         self.take(due)
     }
 
-    /// Removes all lines.
     pub fn release_all(&mut self) -> Vec<(T, bool)> {
         self.take(self.waiting.len())
     }

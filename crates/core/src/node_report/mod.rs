@@ -51,7 +51,6 @@ pub struct RemainingTasks {
 }
 
 impl RemainingTasks {
-    /// Returns whether no task is left.
     pub fn is_empty(&self) -> bool {
         self.running.is_empty() && self.stopping.is_empty() && self.jobs.is_empty()
     }
@@ -60,7 +59,6 @@ impl RemainingTasks {
 /// A service that would be down without the node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeDependent {
-    /// The name of the service.
     pub service: String,
     /// Its place in a database, such as `db node n1, runs nowhere else`; empty for other services.
     pub member: String,
@@ -211,7 +209,6 @@ const TOGETHER: Duration = Duration::from_secs(120);
 /// A task that left a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MovedTask {
-    /// The name of its service.
     pub service: String,
     /// The host name of its successor's node; `None` while it has none.
     pub to: Option<String>,
@@ -294,12 +291,8 @@ fn on_one_node(world: &World, moved: &[MovedTask]) -> Vec<(String, String)> {
     let names: BTreeSet<&str> = moved.iter().map(|task| task.service.as_str()).collect();
     let alone = |service: &Service| {
         let wants_several = matches!(service.mode, ServiceMode::Replicated(replicas) if replicas > 1);
-        let nodes: BTreeSet<&NodeId> = world
-            .tasks(&service.id)
-            .iter()
-            .filter(|task| super::node_report::runs(task))
-            .filter_map(|task| task.node.as_ref())
-            .collect();
+        let running = world.tasks(&service.id).iter().filter(|task| runs(task));
+        let nodes: BTreeSet<&NodeId> = running.filter_map(|task| task.node.as_ref()).collect();
         let only = nodes.first().filter(|_| nodes.len() == 1 && wants_several)?;
         Some((service.name.clone(), world.nodes.get(*only)?.hostname.clone()))
     };

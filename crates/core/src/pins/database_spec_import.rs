@@ -5,6 +5,7 @@
 //! `swarm`. Other fields are reported by name only, because a spec holds passwords.
 
 use std::collections::BTreeSet;
+use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
@@ -21,7 +22,6 @@ const FIX_SPEC: &str = "fix the spec and import it again";
 /// A pin document made from a database spec, with findings about what could not be imported.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinImport {
-    /// The text of the pin document.
     pub text: String,
     /// A summary for the operator, in one line.
     pub told: String,
@@ -29,16 +29,13 @@ pub struct PinImport {
     pub remarks: Vec<Finding>,
 }
 
-/// The reason why a text cannot be imported.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
     /// A text that is not JSON; with the parser's message.
     #[error("it is not JSON: {0}")]
     Syntax(String),
-    /// A group that is not a database.
     #[error("a pgEdge spec is for a database, and {0} is not one")]
     NoDatabase(GroupKey),
-    /// JSON that is not a database spec.
     #[error("it is not a pgEdge spec: it has neither versions nor `orchestrator_opts` nor `nodes`")]
     NoSpec,
     /// JSON that has only the words of an error, which it holds.
@@ -103,10 +100,7 @@ impl ImportedPins {
         let mut text = format!("# Image pins of database \"{}\", imported from pgEdge's spec.\n", clean(&group.name));
         for (key, version) in [("postgres_version", &self.postgres), ("spock_version", &self.spock)] {
             if let Some(version) = version {
-                text.push_str(key);
-                text.push_str(" = ");
-                text.push_str(&toml::Value::from(version.as_str()).to_string());
-                text.push('\n');
+                let _ = writeln!(text, "{key} = {}", toml::Value::from(version.as_str()));
             }
         }
         self.pins.iter().fold(text, |text, (key, image)| set(&text, key, image))
@@ -222,12 +216,9 @@ impl DatabaseSpecReader<'_> {
             read.postgres = Some(one.clone());
         }
         for (name, version) in nodes {
-            if version.is_some() && *version != read.postgres {
-                let message = format!(
-                    "{} sets its own postgres version {}: it is not imported",
-                    clean(name),
-                    clean(version.as_deref().unwrap_or_default())
-                );
+            if let Some(own) = version.as_ref().filter(|_| *version != read.postgres) {
+                let message =
+                    format!("{} sets its own postgres version {}: it is not imported", clean(name), clean(own));
                 self.remark(message, "pin its image instead: a pin document has one version for the whole database");
             }
         }

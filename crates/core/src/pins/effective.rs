@@ -8,7 +8,6 @@ use crate::registry::{Fact, Facts, VersionEntry, VersionManifest};
 use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::world::World;
 
-/// The origin of an effective image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageOrigin {
     /// A pin that names an image.
@@ -21,7 +20,6 @@ pub enum ImageOrigin {
     Runs,
 }
 
-/// The image that a service should run, with its origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EffectiveImage {
     /// The image text; `None` if it is unknown.
@@ -76,29 +74,19 @@ pub fn effective(
         problem: None,
         asking: false,
     };
-    let of_manifest = || of_manifest(group, doc, service, world, facts.versions());
-    match doc.effective(group, service) {
-        Some((key, text)) if text == MANIFEST => {
-            let origin = ImageOrigin::Manifest(key.clone());
-            match of_manifest() {
-                Ok((image, version)) => EffectiveImage { version: Some(version), ..plain(&image, origin) },
-                Err(VersionLookupError::Asking) => EffectiveImage { image: None, asking: true, ..plain("", origin) },
-                Err(VersionLookupError::Not(why)) => {
-                    EffectiveImage { image: None, problem: Some(why), ..plain("", origin) }
-                }
-            }
+    let origin = match doc.effective(group, service) {
+        Some((key, text)) if text == MANIFEST => ImageOrigin::Manifest(key.clone()),
+        Some((key, text)) => return plain(text, ImageOrigin::Pin(key.clone())),
+        None if before.effective(group, service).is_some() => ImageOrigin::FallBack,
+        None => return plain(service.image(), ImageOrigin::Runs),
+    };
+    match of_manifest(group, doc, service, world, facts.versions()) {
+        Ok((image, version)) => EffectiveImage { version: Some(version), ..plain(&image, origin) },
+        Err(VersionLookupError::Asking) => EffectiveImage { image: None, asking: true, ..plain("", origin) },
+        Err(VersionLookupError::Not(why)) if origin == ImageOrigin::FallBack => {
+            EffectiveImage { problem: Some(why), ..plain(service.image(), ImageOrigin::Runs) }
         }
-        Some((key, text)) => plain(text, ImageOrigin::Pin(key.clone())),
-        None if before.effective(group, service).is_some() => match of_manifest() {
-            Ok((image, version)) => EffectiveImage { version: Some(version), ..plain(&image, ImageOrigin::FallBack) },
-            Err(VersionLookupError::Asking) => {
-                EffectiveImage { image: None, asking: true, ..plain("", ImageOrigin::FallBack) }
-            }
-            Err(VersionLookupError::Not(why)) => {
-                EffectiveImage { problem: Some(why), ..plain(service.image(), ImageOrigin::Runs) }
-            }
-        },
-        None => plain(service.image(), ImageOrigin::Runs),
+        Err(VersionLookupError::Not(why)) => EffectiveImage { image: None, problem: Some(why), ..plain("", origin) },
     }
 }
 

@@ -88,15 +88,12 @@ pub struct PinError {
     pub line: usize,
     /// An error, unless the document means the same without that part.
     pub severity: Severity,
-    /// The kind of mistake, as a finding code.
     pub code: Code,
-    /// The problem in words.
     pub message: String,
     /// The way to correct it; may be empty.
     pub hint: String,
 }
 
-/// A parsed pin document.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PinDoc {
     /// The pins as image texts; blank ones are left out.

@@ -158,13 +158,6 @@ impl PinDoc {
         });
     }
 
-    fn pin(&mut self, key: PinScope, image: &str, at: Range<usize>) {
-        self.place.insert(key.clone(), at);
-        if let Some(image) = filled(image) {
-            self.pins.insert(key, image);
-        }
-    }
-
     fn section(&mut self, table: &DeTable<'_>, make: fn(String) -> PinScope) {
         for (name, value) in table {
             let key = make(name.get_ref().to_string());
@@ -189,7 +182,10 @@ impl PinDoc {
     /// Reads a key that is valid at the top and in every section. Returns `false` for any other key.
     fn field(&mut self, key: &PinScope, name: &str, value: &Spanned<DeValue<'_>>) -> bool {
         match (name, value.get_ref()) {
-            ("image", DeValue::String(image)) => self.pin(key.clone(), image, value.span()),
+            ("image", DeValue::String(image)) => {
+                self.place.insert(key.clone(), value.span());
+                self.pins.extend(filled(image).map(|image| (key.clone(), image)));
+            }
             ("base", DeValue::String(base)) => self.rules.entry(key.clone()).or_default().base = filled(base),
             ("contract", DeValue::String(name)) => self.rules.entry(key.clone()).or_default().contract = filled(name),
             ("floating", DeValue::Boolean(floating)) => {

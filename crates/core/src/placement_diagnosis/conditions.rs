@@ -4,8 +4,7 @@ use std::fmt;
 
 use super::{JudgedNode, PlacementInput};
 use crate::swarm::{
-    Availability, EnginePlugin, HostModePort, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service,
-    admitted_platforms, compared_value,
+    EnginePlugin, HostModePort, OwnTasks, Refusal, ResourceKind, Service, admitted_platforms, compared_value,
 };
 
 /// A condition that a node has to meet for a task.
@@ -47,12 +46,9 @@ impl fmt::Display for PlacementCondition {
     }
 }
 
-/// The state of a condition on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConditionState {
-    /// The node meets it.
     Met,
-    /// The node does not meet it.
     Refused,
     /// Nothing here says whether the node meets it.
     Unknown,
@@ -72,7 +68,6 @@ impl ConditionState {
 /// A condition, compared with one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeConditionCheck {
-    /// The result.
     pub state: ConditionState,
     /// What the node has, in a few words: `2.8 GiB short`, `drained`.
     pub detail: String,
@@ -84,10 +79,7 @@ pub struct NodeConditionCheck {
 pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementCondition> {
     let needs = &service.needs;
     let refusals = || judged.iter().flat_map(|judged| &judged.refusals);
-    let is_short = |kind: &ResourceKind| {
-        refusals()
-            .any(|refusal| matches!(refusal, Refusal::Resources(short) if short.iter().any(|one| one.kind == *kind)))
-    };
+    let is_short = |kind: &ResourceKind| judged.iter().flat_map(JudgedNode::shortages).any(|one| one.kind == *kind);
     let mut found = vec![PlacementCondition::Available];
     let resources = needs.reserved.each().filter(|(kind, amount)| *amount > 0 || is_short(kind));
     found.extend(resources.map(|(kind, amount)| PlacementCondition::Resource(kind, amount)));
@@ -119,12 +111,9 @@ impl PlacementCondition {
             short: None,
         };
         match self {
-            Self::Available => result(refusals.contains(&Refusal::Unavailable), standing(node)),
+            Self::Available => result(refusals.contains(&Refusal::Unavailable), node.standing().to_owned()),
             Self::Resource(kind, _) => {
-                let short = refusals.iter().find_map(|refusal| match refusal {
-                    Refusal::Resources(short) => short.iter().find(|one| one.kind == *kind),
-                    _ => None,
-                });
+                let short = judged.shortages().find(|one| one.kind == *kind);
                 match (short, input.loads.free(node)) {
                     (Some(short), _) => NodeConditionCheck {
                         short: Some(short.by),
@@ -163,16 +152,4 @@ impl PlacementCondition {
             Self::ClusterVolume(_) => unknown("not known"),
         }
     }
-}
-
-/// Returns the state of a node in one word.
-pub(super) fn standing(node: &Node) -> String {
-    match (&node.state, &node.availability) {
-        (NodeState::Ready, Availability::Active) => "active",
-        (NodeState::Ready, Availability::Drain) => "drained",
-        (NodeState::Ready, Availability::Pause) => "paused",
-        (NodeState::Ready, other) => other.as_str(),
-        (state, _) => state.as_str(),
-    }
-    .to_owned()
 }

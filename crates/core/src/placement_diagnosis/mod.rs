@@ -12,17 +12,17 @@ use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use crate::id::{NodeId, ServiceId};
-use crate::name_list::plural;
+use crate::name_list::{counted, plural};
 use crate::sanitize::quoted;
 use crate::swarm::{
-    HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Task, TaskState,
+    HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Shortage, Task,
+    TaskState,
 };
 use crate::world::World;
 
 pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
 pub use remedies::{PlacementRemedy, RemedyAction};
 
-/// The diagnosis of a service's placement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlacementDiagnosis {
     /// The reasons of its pending tasks, the most frequent first; empty if none is pending.
@@ -42,7 +42,6 @@ pub struct PlacementDiagnosis {
 /// The reason why tasks are pending, in the engine's words and as computed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingReason {
-    /// The number of tasks with this reason.
     pub tasks: u64,
     /// The engine's sentence; empty until it gives one.
     pub engine: String,
@@ -62,7 +61,7 @@ impl PendingReason {
 
     /// Returns whether the engine gives another reason than the computed one.
     pub fn is_contradicted(&self) -> bool {
-        !self.engine.is_empty() && !are_equal(&self.engine, &self.computed)
+        !self.engine.is_empty() && split(&self.engine) != split(&self.computed)
     }
 }
 
@@ -72,7 +71,6 @@ pub struct NodeSuitability {
     pub id: NodeId,
     /// The host name, with the start of the id if several nodes share it.
     pub name: String,
-    /// The conclusion.
     pub verdict: NodeVerdict,
     /// The result for each condition, in their order.
     pub checks: Vec<NodeConditionCheck>,
@@ -80,7 +78,6 @@ pub struct NodeSuitability {
     pub counted_by: Option<usize>,
 }
 
-/// The conclusion about a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NodeVerdict {
     /// The node meets all conditions.
@@ -114,6 +111,16 @@ struct JudgedNode<'a> {
     name: String,
     refusals: Vec<Refusal>,
     verdict: NodeVerdict,
+}
+
+impl JudgedNode<'_> {
+    /// Iterates over the resources that the node has too little of.
+    fn shortages(&self) -> impl Iterator<Item = &Shortage> {
+        self.refusals.iter().flat_map(|refusal| match refusal {
+            Refusal::Resources(short) => short.as_slice(),
+            _ => &[],
+        })
+    }
 }
 
 /// The swarm as the scheduler sees it for one service.
@@ -176,10 +183,6 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
 }
 
 impl PlacementInput<'_> {
-    fn is_global(&self) -> bool {
-        is_global(self.service)
-    }
-
     /// Counts the services whose running tasks were not read yet, if they could matter.
     fn unread_services(&self) -> usize {
         let needs = &self.service.needs;
@@ -197,7 +200,7 @@ impl PlacementInput<'_> {
         };
         // With start-first, a new task may wait beside the old one.
         let waits_here = self.waiting.iter().any(|task| is_here(task));
-        let has_task = self.is_global()
+        let has_task = is_global(self.service)
             && !waits_here
             && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
         let own = if has_task { OwnTasks::Leave } else { OwnTasks::Stay };
@@ -206,7 +209,7 @@ impl PlacementInput<'_> {
         let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
         let verdict = if has_task {
             NodeVerdict::HasTask
-        } else if self.is_global() && !waits_here && refusals.iter().any(excludes) {
+        } else if is_global(self.service) && !waits_here && refusals.iter().any(excludes) {
             NodeVerdict::NoTask
         } else if !refusals.is_empty() {
             NodeVerdict::Refused
@@ -221,14 +224,9 @@ impl PlacementInput<'_> {
     /// Returns the sort key of a node: the fewer conditions refuse it, and the less it is short of, the nearer it is.
     fn distance(&self, judged: &JudgedNode<'_>) -> (NodeVerdict, usize, bool, u64, String) {
         let needed = &self.service.needs.reserved;
-        let shortages = judged.refusals.iter().flat_map(|refusal| match refusal {
-            Refusal::Resources(short) => short.as_slice(),
-            _ => &[],
-        });
-        let thousandths =
-            |short: &crate::swarm::Shortage| short.by.saturating_mul(1000) / needed.of(&short.kind).max(1);
-        let short = shortages.clone().map(thousandths).max().unwrap_or(0);
-        let several = shortages.count().saturating_sub(1);
+        let thousandths = |short: &Shortage| short.by.saturating_mul(1000) / needed.of(&short.kind).max(1);
+        let short = judged.shortages().map(thousandths).max().unwrap_or(0);
+        let several = judged.shortages().count().saturating_sub(1);
         let is_down = judged.node.state != NodeState::Ready;
         (judged.verdict, judged.refusals.len() + several, is_down, short, judged.name.clone())
     }
@@ -261,10 +259,8 @@ impl PlacementInput<'_> {
             notes.push(format!("it mounts the {noun} {names}: which nodes can mount it is not known here"));
         }
         if unread > 0 {
-            let services = plural(unread, "service");
-            notes.push(format!(
-                "the tasks of {unread} {services} are still loading: nodes may have less room than shown"
-            ));
+            let services = counted(unread, "service");
+            notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));
         }
         if pending.iter().any(|reason| reason.engine.is_empty()) {
             notes.push("the engine has not given a reason yet".to_owned());
@@ -332,7 +328,7 @@ fn remedy(world: &World, service: &Service) -> PlacementRemedy {
 
 /// Returns the engine's words for a number of nodes that are refused for the same reason.
 fn part(refusal: &Refusal, count: usize) -> String {
-    let nodes = if count == 1 { "1 node".to_owned() } else { format!("{count} nodes") };
+    let nodes = counted(count, "node");
     match refusal {
         Refusal::Unavailable => format!("{nodes} not available for new tasks"),
         Refusal::Resources(_) => format!("insufficient resources on {nodes}"),
@@ -360,11 +356,7 @@ fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
     format!("no suitable node ({})", parts.join("; "))
 }
 
-/// Returns whether two sentences say the same. The engine leaves the order of parts with equal counts open.
-fn are_equal(one: &str, other: &str) -> bool {
-    split(one) == split(other)
-}
-
+/// Takes a sentence apart to compare it: the engine leaves the order of parts with equal counts open.
 fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
     let inner = sentence.strip_prefix("no suitable node (").and_then(|rest| rest.strip_suffix(')'));
     (inner.is_some(), inner.unwrap_or(sentence).split("; ").collect())

@@ -1,12 +1,12 @@
 //! What would help a task that no node fits.
 
-use std::borrow::Cow;
 use std::mem::discriminant;
 
-use super::{JudgedNode, NodeVerdict, PlacementInput};
+use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
 use crate::history::{TargetSearch, node_conditions, way_back};
 use crate::id::{NodeId, ServiceId};
 use crate::image::short;
+use crate::name_list::join_names;
 use crate::registry::Facts;
 use crate::sanitize::{clean, quoted};
 use crate::swarm::{
@@ -28,7 +28,6 @@ pub struct PlacementRemedy {
     pub command: String,
 }
 
-/// What a remedy does.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RemedyAction {
     /// A rollback of the service, as a plan.
@@ -63,7 +62,7 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
     let could_help = |judged: &&JudgedNode<'_>| match judged.verdict {
         NodeVerdict::NoTask => has_no_node,
         NodeVerdict::Refused => {
-            !input.is_global() || input.waiting.iter().any(|task| task.node.as_ref() == Some(&judged.node.id))
+            !is_global(input.service) || input.waiting.iter().any(|task| task.node.as_ref() == Some(&judged.node.id))
         }
         _ => false,
     };
@@ -146,13 +145,13 @@ impl<'a> RemedySearch<'a> {
             let key = text.split_once("==").map(|(key, _)| key.trim().to_lowercase());
             matches!(key.as_deref(), Some("node.id" | "node.hostname"))
         };
-        !self.input.is_global() && !self.service().constraints.iter().any(names_host)
+        !is_global(self.service()) && !self.service().constraints.iter().any(names_host)
     }
 
     /// Returns whether a node would have the resources for a task, were it empty.
     fn is_large(&self, judged: &JudgedNode<'_>) -> bool {
         let (needed, offered) = (&self.service().needs.reserved, judged.node.offer.resources.as_ref());
-        shortages(judged).all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
+        judged.shortages().all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
     }
 
     /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
@@ -164,8 +163,7 @@ impl<'a> RemedySearch<'a> {
             return None;
         };
         let fits = |judged: &&JudgedNode<'_>| {
-            let mut refusals = self.input.loads.refusals(judged.node, service, &target.places, OwnTasks::Stay);
-            refusals.next().is_none()
+            self.input.loads.refusal(judged.node, service, &target.places, OwnTasks::Stay).is_none()
         };
         let nodes = names(self.refused().filter(fits))?;
         let image = clean(&short(&target.places.image));
@@ -182,9 +180,8 @@ impl<'a> RemedySearch<'a> {
         let service = self.service();
         let (rules, places) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
         let before = Service { constraints: rules.constraints.clone(), needs: rules.needs.clone(), ..service.clone() };
-        let fits = |judged: &&JudgedNode<'_>| {
-            self.input.loads.refusals(judged.node, &before, places, OwnTasks::Stay).next().is_none()
-        };
+        let fits =
+            |judged: &&JudgedNode<'_>| self.input.loads.refusal(judged.node, &before, places, OwnTasks::Stay).is_none();
         let nodes = names(self.refused().filter(fits))?;
         let also = if places.image == service.image() {
             String::new()
@@ -239,7 +236,7 @@ impl<'a> RemedySearch<'a> {
     fn why(&self, judged: &JudgedNode<'_>) -> String {
         let condition = node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
         let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
-        known.unwrap_or_else(|| super::conditions::standing(judged.node))
+        known.unwrap_or_else(|| judged.node.standing().to_owned())
     }
 
     fn constraints(&self) -> Vec<PlacementRemedy> {
@@ -295,7 +292,7 @@ impl<'a> RemedySearch<'a> {
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
         let large = only().find(|judged| self.is_large(judged));
         let judged = large.or_else(|| only().next())?;
-        let short: Vec<&Shortage> = shortages(judged).collect();
+        let short: Vec<&Shortage> = judged.shortages().collect();
         let kind = &short.first()?.kind;
         let reserved = self.input.loads.reserved_by(judged.node).map(|(id, reserved)| (reserved.of(kind), id));
         let most = reserved.filter(|(amount, _)| *amount > 0).max();
@@ -408,7 +405,7 @@ impl<'a> RemedySearch<'a> {
     /// Names everything that refuses a node.
     fn obstacles(&self, judged: &JudgedNode<'_>) -> PlacementRemedy {
         let describe = |refusal: &Refusal| match refusal {
-            Refusal::Unavailable => format!("{refusal} ({})", super::conditions::standing(judged.node)),
+            Refusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
             Refusal::Resources(_) if !self.is_large(judged) => {
                 format!("{refusal}, and too small even without other tasks")
             }
@@ -444,31 +441,16 @@ fn lacks_label(refusal: &Refusal) -> bool {
     matches!(refusal, Refusal::Constraint(text) if label(text).is_some())
 }
 
-/// Iterates over the resources that a node has too little of.
-fn shortages<'a>(judged: &'a JudgedNode<'_>) -> impl Iterator<Item = &'a Shortage> {
-    judged.refusals.iter().flat_map(|refusal| match refusal {
-        Refusal::Resources(short) => short.as_slice(),
-        _ => &[],
-    })
-}
-
 /// Joins the names of nodes; `None` without any.
 fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> {
     let names: Vec<&str> = nodes.map(|judged| judged.name.as_str()).collect();
-    let more = names.len().saturating_sub(MOST);
-    let listed = names[..names.len() - more].join(", ");
-    match (names.len(), more) {
-        (0, _) => None,
-        (_, 0) => Some(listed),
-        _ => Some(format!("{listed} and {more} more")),
-    }
+    (!names.is_empty()).then(|| join_names(&names, MOST))
 }
 
 /// Returns the argument by which a command names a node: its id if several nodes share the host name.
 fn node_argument(judged: &JudgedNode<'_>) -> String {
     let Node { id, hostname, .. } = judged.node;
-    let argument = if judged.name == *hostname { Cow::from(hostname) } else { Cow::from(id.as_str()) };
-    quoted(&argument)
+    quoted(if judged.name == *hostname { hostname } else { id })
 }
 
 /// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.

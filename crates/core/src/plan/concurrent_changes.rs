@@ -5,7 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{ChangeRecord, Step};
+use super::{ChangeRecord, Plan, Step};
+use crate::finding::Code;
 use crate::id::ServiceId;
 use crate::journal::ChangeSlot;
 use crate::sanitize::clean;
@@ -76,6 +77,13 @@ impl Interference {
     /// Describes it in one line.
     pub fn describe(&self) -> String {
         format!("{} {}", self.name, self.rest)
+    }
+}
+
+impl Plan {
+    /// Returns whether an unfinished change blocks the plan, or touches the same tasks.
+    pub fn waits_for_change(&self) -> bool {
+        self.findings.iter().any(|one| one.is(Code::ChangeUnfinished) || one.is(Code::ConcurrentChange))
     }
 }
 

@@ -135,9 +135,7 @@ impl<'a> Planner<'a> {
                 DIRECT,
             ));
         }
-        if !self.facts.versions().answered() {
-            self.wants.insert(FactQuery::Versions);
-        }
+        self.want(FactQuery::Versions);
         if !self.wants.is_empty() {
             return Ok(());
         }

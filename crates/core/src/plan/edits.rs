@@ -32,6 +32,10 @@ fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<V
 }
 
 impl SpecEdit {
+    pub(super) fn new(path: &str, before: Option<Value>, after: Option<Value>) -> Self {
+        Self { path: path.to_owned(), before, after, kept: false }
+    }
+
     /// Returns what the edit changes, in one word for people who do not know the spec by heart.
     pub fn label(&self) -> &'static str {
         match self.path.as_str() {
@@ -51,31 +55,16 @@ impl SpecEdit {
 pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
     let mut edits = Vec::new();
     if now.image != target.image {
-        edits.push(SpecEdit {
-            path: IMAGE.to_owned(),
-            before: Some(now.image.as_str().into()),
-            after: Some(target.image.as_str().into()),
-            kept: false,
-        });
+        edits.push(SpecEdit::new(IMAGE, Some(now.image.as_str().into()), Some(target.image.as_str().into())));
     }
     edits.extend(platforms(&now.platforms, &target.platforms));
     if now.force.value != target.force.value {
-        edits.push(SpecEdit {
-            path: now.force.path.clone(),
-            before: now.force.value.clone(),
-            after: target.force.value.clone(),
-            kept: false,
-        });
+        edits.push(SpecEdit::new(&now.force.path, now.force.value.clone(), target.force.value.clone()));
     }
     if let (Some(now), Some(target)) = (&now.update, &target.update)
         && now.value != target.value
     {
-        edits.push(SpecEdit {
-            path: now.path.clone(),
-            before: now.value.clone(),
-            after: target.value.clone(),
-            kept: false,
-        });
+        edits.push(SpecEdit::new(&now.path, now.value.clone(), target.value.clone()));
     }
     edits
 }
@@ -84,9 +73,7 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
 /// unless it contains anything else.
 fn platforms(now: &SpecField, target: &SpecField) -> Option<SpecEdit> {
     let whole = now.path == PLATFORMS;
-    let edit = |path: &str, before: Option<Value>, after: Option<Value>| {
-        Some(SpecEdit { path: path.to_owned(), before, after, kept: false })
-    };
+    let edit = |path: &str, before, after| Some(SpecEdit::new(path, before, after));
     let inside = |value: &Value| serde_json::json!({ PLATFORMS_KEY: value });
     match (whole, target.path == PLATFORMS) {
         _ if now.path == target.path && now.value == target.value => None,

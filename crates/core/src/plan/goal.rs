@@ -18,7 +18,6 @@ use crate::swarm::{GroupKey, Service, member_of};
 pub enum Goal {
     /// An edit of the group's pin document.
     Pins {
-        /// The group that the plan is for.
         group: GroupKey,
         /// The edited document, in TOML.
         text: String,
@@ -29,7 +28,6 @@ pub enum Goal {
     },
     /// A rollback of services to what they ran before.
     Back {
-        /// The group that the plan is for.
         group: GroupKey,
         /// The services to roll back.
         scope: Scope,
@@ -38,7 +36,6 @@ pub enum Goal {
     },
     /// A restart of the tasks of services.
     Redeploy {
-        /// The group that the plan is for.
         group: GroupKey,
         /// The services whose tasks restart.
         scope: Scope,
@@ -47,21 +44,15 @@ pub enum Goal {
     },
     /// A resolution of drift: the services return to their pins, or their images become the pins.
     Drift {
-        /// The group that the plan is for.
         group: GroupKey,
         /// The services whose drift is resolved.
         scope: Scope,
-        /// The chosen resolution.
         how: DriftResolution,
     },
     /// The pins in force and what runs, written into the spec that a database's control plane keeps.
-    Permanent {
-        /// The group that the plan is for.
-        group: GroupKey,
-    },
+    Permanent { group: GroupKey },
     /// Other numbers of replicas.
     Scale {
-        /// The group that the plan is for.
         group: GroupKey,
         /// The wanted numbers, by the names of the services.
         replicas: BTreeMap<String, ReplicaTarget>,
@@ -83,7 +74,6 @@ impl Goal {
         Self::Nodes { group: GroupKey::nodes(), nodes, action }
     }
 
-    /// Returns the group that the plan is for.
     pub fn group(&self) -> &GroupKey {
         match self {
             Self::Pins { group, .. }
@@ -196,7 +186,6 @@ impl ReplicaTarget {
     }
 }
 
-/// The two resolutions of drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DriftResolution {

@@ -28,13 +28,11 @@ pub use ended_hold::EndedHold;
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
 pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
-pub use options::CareOptions;
 pub use options::{
-    CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via, forbids_start_first,
-    needs_stop_first,
+    CareOptions, CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via,
+    forbids_start_first, needs_stop_first,
 };
-pub use planner::GUESSES;
-pub use planner::{PlanDraft, plan};
+pub use planner::{GUESSES, PlanDraft, plan};
 pub use precautions::forbids_canary;
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::image::care::{Canary, Pull};

@@ -76,7 +76,6 @@ pub struct Plan {
     /// The number of the group's newest change at the time of planning: the new change will be number
     /// `parent + 1`.
     pub parent: u64,
-    /// The purpose of the plan.
     pub kind: PlanKind,
     /// The engine's API version with which the specs were read.
     #[serde(default)]
@@ -151,7 +150,6 @@ impl Plan {
         self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
     }
 
-    /// Counts the findings of this severity.
     pub fn count(&self, severity: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
@@ -177,7 +175,6 @@ impl Plan {
         self.image_steps().find(|placed| placed.image.service == *service)
     }
 
-    /// Returns the step that updates the image of a service.
     pub(crate) fn image_update(&self, service: &ServiceId) -> Option<PlacedImageStep<'_>> {
         self.image_updates().find(|placed| placed.image.service == *service)
     }
@@ -247,7 +244,6 @@ impl Plan {
         self.findings.iter().filter(counts).count()
     }
 
-    /// Returns the codes of the guesses in this state.
     pub fn guesses(&self, state: Guess) -> BTreeSet<&str> {
         let found = self.findings.iter().filter(|finding| finding.guess == Some(state));
         found.map(|finding| finding.code.as_str()).collect()
@@ -287,7 +283,6 @@ pub struct ChangeRecord {
     pub v: u32,
     /// The change's id, a `UUIDv7`.
     pub change: ChangeId,
-    /// The complete plan.
     pub plan: Plan,
     /// Keys that this version does not know.
     #[serde(flatten)]

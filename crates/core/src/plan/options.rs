@@ -65,7 +65,6 @@ pub enum Via {
     ControlPlane,
 }
 
-/// The operator's options for a rollback.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RollbackOptions {

@@ -17,7 +17,7 @@ use crate::pins::{PinDoc, PinScope, effective};
 use crate::plan::{ImageRecord, ImageStep};
 use crate::registry::{FactQuery, Facts};
 use crate::sanitize::clean;
-use crate::swarm::{Database, GroupKey, GroupKind, Service};
+use crate::swarm::{Database, GroupKey, GroupKind, Service, member_of};
 use crate::time::Time;
 use crate::world::World;
 use crate::{check, pins};
@@ -45,15 +45,14 @@ impl Plan {
 
     /// Returns whether the plan changes the pins in force.
     pub fn changes_pins(&self) -> bool {
-        let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
-        !read(&self.pins_before).means_as(&read(&self.pins_after))
+        !Planner::doc(self.pins_before.as_ref()).means_as(&Planner::doc(self.pins_after.as_ref()))
     }
 }
 
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
-    let mut work = Planner::new((goal, options), world, facts, now);
+    let mut work = Planner::new(goal, options, world, facts, now);
     work.end_hold(matches!(goal, Goal::Back { .. }));
     match goal {
         Goal::Back { group, scope, to: None }
@@ -68,7 +67,7 @@ pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, no
         Goal::Permanent { .. } => {}
     }
     work.ask_control_plane(goal);
-    work.finish(now)
+    work.finish()
 }
 
 /// The planner's state while it makes a plan.
@@ -97,7 +96,7 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    fn new((goal, options): (&'a Goal, &'a PlanOptions), world: &'a World, facts: &'a Facts, now: Time) -> Self {
+    fn new(goal: &'a Goal, options: &'a PlanOptions, world: &'a World, facts: &'a Facts, now: Time) -> Self {
         let kind = match goal {
             _ if goal.group().kind == GroupKind::Nodes => PlanKind::Nodes,
             Goal::Pins { .. } | Goal::Permanent { .. } | Goal::Drift { how: DriftResolution::Accept, .. } => {
@@ -134,7 +133,7 @@ impl<'a> Planner<'a> {
                 let finding = Finding::new(Severity::Error, Code::JournalUnreadable, group.to_string(), message);
                 work.findings.push(finding.hint(clean(&fault.hint)));
             }
-            None if !world.knows_journal() => drop(work.wants.insert(FactQuery::Journal)),
+            None if !world.knows_journal() => work.want(FactQuery::Journal),
             None => {}
         }
         if kind == PlanKind::Nodes {
@@ -142,9 +141,7 @@ impl<'a> Planner<'a> {
         }
         match world.history(group).pins() {
             Ok(text) => work.pins_before = text.map(str::to_owned),
-            Err(change) => {
-                work.wants.insert(FactQuery::Record(change.to_owned()));
-            }
+            Err(change) => work.want(FactQuery::Record(change.to_owned())),
         }
         work.pins_after.clone_from(&work.pins_before);
         work.note_unreadable_pins();
@@ -226,11 +223,23 @@ impl<'a> Planner<'a> {
         self.findings.extend(pins::edit_findings(self.group, &before, &after, set, self.world));
     }
 
+    /// Makes the plan wait for a fact, unless it is answered.
+    pub(super) fn want(&mut self, query: FactQuery) {
+        if !check::is_answered(&query, self.facts) {
+            self.wants.insert(query);
+        }
+    }
+
+    /// Makes the plan wait for the task history of a service, unless it is known.
+    pub(super) fn want_history(&mut self, service: &Service) {
+        if !self.world.knows_history(&service.id) {
+            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        }
+    }
+
     /// Returns whether the registry no longer has a service's image; until it answered, the plan waits for it.
     pub(super) fn is_image_gone(&mut self, service: &Service) -> bool {
-        if !self.facts.image(service.image()).answered() {
-            self.wants.insert(FactQuery::Image(service.image().to_owned()));
-        }
+        self.want(FactQuery::Image(service.image().to_owned()));
         self.facts.is_gone(service.image())
     }
 
@@ -258,7 +267,7 @@ impl<'a> Planner<'a> {
         if is_tagged { TAGGED_VERSION } else { self.kind.format() }
     }
 
-    fn finish(mut self, now: Time) -> PlanDraft {
+    fn finish(mut self) -> PlanDraft {
         self.order();
         self.mark_unverified();
         self.offer_login();
@@ -280,10 +289,14 @@ impl<'a> Planner<'a> {
         self.note_members();
         self.say_if_idle();
         self.findings = gathered(std::mem::take(&mut self.findings));
+        // The findings of a plan for nodes are on hosts.
+        if self.kind != PlanKind::Nodes {
+            self.findings.iter_mut().for_each(Finding::name_service);
+        }
         let mut plan = Plan {
             v: self.complete_steps(),
             id: String::new(),
-            created: now,
+            created: self.now,
             swarm: self.world.engine.swarm.clone(),
             group: self.group.clone(),
             parent: self.world.history(self.group).parent(),
@@ -340,7 +353,7 @@ impl<'a> Planner<'a> {
         }
         let message = format!("change {} by {} is not finished ({})", entry.slot.change, slot.by, slot.state.label());
         let hint = format!(
-            "watch it, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
+            "wait for its end, or end it: `h` opens it in the console, `pinnace resume {}` elsewhere",
             entry.slot.change
         );
         self.findings.push(
@@ -417,6 +430,11 @@ impl<'a> Planner<'a> {
             }));
         }
     }
+}
+
+/// Creates a finding about one service; as an error, it blocks only that service's step.
+pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
+    Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
 }
 
 /// Returns the parts of a document that decide which image a service runs: pin, versions for the manifest,

@@ -1,19 +1,15 @@
 //! Which steps pull first, have a canary and are probed; and the end of a hold that stands in a plan's way.
 
-use super::EndedHold;
-use super::Remark;
 use super::goal::Scope;
 use super::planner::Planner;
 use super::steps::image::care::{Canary, Care, Pull};
 use super::steps::image::notes::{policy_note, unchecked_risk};
-use super::{Plan, PlanKind, Step, StepAction};
+use super::{EndedHold, Plan, PlanKind, Remark, Step, StepAction};
 use crate::change::{PROBE_LABEL, Probe};
 use crate::finding::{Code, Finding, Severity};
 use crate::id::NodeId;
 use crate::name_list::plural;
-use crate::swarm::GroupKey;
-use crate::swarm::{Database, FailureAction, Service, TaskState};
-use crate::swarm::{admits, candidates};
+use crate::swarm::{Database, FailureAction, GroupKey, Service, TaskState, admits, candidates};
 use crate::world::World;
 
 /// Returns why a step can have no canary of so many tasks.

@@ -3,11 +3,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::RollbackChoice;
 use super::stored::Unit;
-use super::{Goal, PlanOptions, identity};
+use super::{Goal, Plan, PlanOptions, RollbackChoice, identity};
 use crate::journal::{FIRST_VERSION, TAGGED_VERSION, VERSION, sorted_hash};
-use crate::plan::Plan;
 
 /// A saved plan, with the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +16,6 @@ pub struct SavedPlan {
     pub sum: String,
     /// The goal that the plan was made for.
     pub goal: Goal,
-    /// The operator's options.
     #[serde(default, rename = "manner")]
     pub options: PlanOptions,
     /// The complete plan, as it was saved.
@@ -54,6 +51,7 @@ impl SavedPlan {
     pub fn new(goal: Goal, options: PlanOptions, plan: Plan) -> Self {
         // An older program would call a file with these damaged.
         let is_newer = !options.rollback.is_default()
+            || !options.care.is_default()
             || options.via.is_some()
             || options.spec_file.is_some()
             || matches!(goal, Goal::Back { to: Some(RollbackChoice::Revision(_)), .. } | Goal::Permanent { .. });
@@ -133,6 +131,13 @@ mod tests {
     fn what_is_written_is_read() {
         let saved = saved();
         assert_eq!(SavedPlan::read(&saved.write()).unwrap(), saved);
+    }
+
+    #[test]
+    fn a_precaution_that_is_turned_off_needs_the_newer_format() {
+        let SavedPlan { goal, mut options, plan, .. } = saved();
+        options.care.pull_first = Some(false);
+        assert_eq!(SavedPlan::new(goal, options, plan).v, TAGGED_VERSION);
     }
 
     #[test]

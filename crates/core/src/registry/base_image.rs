@@ -15,14 +15,10 @@ pub(crate) const BASE_NAME: &str = "org.opencontainers.image.base.name";
 /// this platform.
 pub(crate) const BASE_DIGEST: &str = "org.opencontainers.image.base.digest";
 
-/// The state of an image's base image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BaseStatus {
     /// A base that cannot be compared.
-    Unknown {
-        /// The reason, as a message for people.
-        why: String,
-    },
+    Unknown { why: String },
     /// A base whose current build the image uses.
     UpToDate {
         /// The base's reference, without a digest.
@@ -60,16 +56,19 @@ pub(crate) fn named_base(about: &ImageInfo) -> Option<&str> {
     about.note(BASE_NAME).map(str::trim)
 }
 
+fn built_on(about: &ImageInfo, base: &ImageRef) -> Option<Digest> {
+    about.note(BASE_DIGEST).and_then(|text| Digest::parse(text.trim())).or_else(|| base.digest.clone())
+}
+
 /// Returns whether an image names this base: any tag and build of it, unless the base has a tag or a digest. Without a name of
 /// its own, the image counts as built on `configured`.
 pub(crate) fn names_base(about: &ImageInfo, configured: Option<&str>, base: &ImageRef) -> bool {
     let Some(named) = named_base(about).or(configured).and_then(|name| ImageRef::parse(name).ok()) else {
         return false;
     };
-    let built_on = about.note(BASE_DIGEST).and_then(|text| Digest::parse(text.trim())).or_else(|| named.digest.clone());
     named.same_repository(base)
         && base.tag.as_ref().is_none_or(|_| named.tag_or_latest() == base.tag_or_latest())
-        && base.digest.as_ref().is_none_or(|digest| built_on.as_ref() == Some(digest))
+        && base.digest.as_ref().is_none_or(|digest| built_on(about, &named).as_ref() == Some(digest))
 }
 
 /// Returns whether an image begins with the layers of the build that a base's reference names now.
@@ -107,8 +106,7 @@ fn stands(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<B
     let name = base.without_digest().to_owned();
     let now: &ResolvedImage = learned(facts.image(&name), &base, || FactQuery::Image(name.clone()))?;
     // A base named by the caller does not show which of its builds the image uses.
-    let told = || about.note(BASE_DIGEST).and_then(|text| Digest::parse(text.trim())).or_else(|| base.digest.clone());
-    let then = named_base(about).and_then(|_| told());
+    let then = named_base(about).and_then(|_| built_on(about, &base));
     let up_to_date = || BaseStatus::UpToDate { name: name.clone(), digest: now.digest.clone() };
     if then.as_ref().is_some_and(|then| *then == now.digest || now.children.contains(then)) {
         return Ok(up_to_date());

@@ -19,7 +19,6 @@ pub enum FactQuery {
     ImageInfo(String),
     /// The packages of an image, by `repository@digest`.
     Packages(String),
-    /// The tags of a repository.
     Tags(String),
     /// The image that a reference names according to the engine, which pulls as the nodes do.
     Engine(String),
@@ -48,7 +47,6 @@ pub enum FactQuery {
     Public(String),
     /// The existence of a secret or a config that a spec names.
     Secret {
-        /// Secret or config.
         kind: SecretKind,
         /// The id by which the spec names it.
         id: String,

@@ -31,11 +31,9 @@ pub enum FactUpdate {
     ImageInfo(String, Fact<Arc<ImageInfo>>),
     /// The packages of an image, by `repository@digest`.
     Packages(String, Fact<Arc<PackageList>>),
-    /// The tags of a repository.
     Tags(String, Fact<Arc<Tags>>),
     /// The image that a reference names, according to the engine, which pulls as the nodes do.
     Engine(String, Fact<ResolvedImage>),
-    /// The vendor's version manifest.
     Versions(Fact<Arc<VersionManifest>>),
     /// True if the operator has credentials for a registry, by its host.
     Login(String, Fact<bool>),
@@ -488,7 +486,10 @@ impl Facts {
         }
         self.logins.remove(host);
         self.awaited.retain(|want, _| !want.registry_reference().is_some_and(|reference| is_there(reference, host)));
-        let images = of(&mut self.images, host) | of(&mut self.engine, host);
+        let signatures = self.signatures.len();
+        self.signatures.retain(|query, fact| fact.known().is_some() || !is_there(&query.image, host));
+        let images = of(&mut self.images, host) | of(&mut self.engine, host) | of(&mut self.heads, host);
+        let images = images || self.signatures.len() < signatures;
         images | of(&mut self.abouts, host) | of(&mut self.packages, host) | of(&mut self.tags, host)
     }
 
@@ -555,6 +556,21 @@ mod tests {
         facts.take(FactUpdate::Image("r/a:1".into(), Fact::Failed { why: LookupError::NotFound, at: NOW }));
         assert_eq!(facts.ask(&one(&want), later(3600)), BTreeSet::new());
         assert!(facts.forget_failed("r") || facts.image("r/a:1").failed().is_some());
+    }
+
+    #[test]
+    fn another_login_asks_again_for_digests_and_signatures() {
+        let signature = SignatureQuery { image: "one.example/a:1".into(), rules: Vec::new() };
+        let why = || LookupError::NotFound;
+        for update in [
+            FactUpdate::Digest("one.example/a:1".into(), Fact::Failed { why: why(), at: NOW }),
+            FactUpdate::Signature(signature, Fact::Failed { why: why(), at: NOW }),
+        ] {
+            let mut facts = Facts::default();
+            facts.take(update);
+            assert!(!facts.forget_failed("two.example") && facts.forget_failed("one.example"));
+            assert_eq!(facts, Facts::default());
+        }
     }
 
     #[test]

@@ -33,7 +33,6 @@ pub struct ImageInfo {
     /// The image's layers, lowest first.
     #[serde(default)]
     pub layers: Vec<ImageLayer>,
-    /// The image's configuration.
     #[serde(default)]
     pub config: ImageConfig,
 }
@@ -41,7 +40,6 @@ pub struct ImageInfo {
 /// An image, or an attestation, that an index lists.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IndexEntry {
-    /// The digest of the entry's manifest.
     pub digest: Digest,
     /// The platform; `None` for attestations, and if the index does not name it.
     pub platform: Option<Platform>,
@@ -74,9 +72,7 @@ pub struct ImageLayer {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ImageConfig {
-    /// The build time.
     pub created: Option<Time>,
-    /// The labels, by key.
     pub labels: BTreeMap<String, String>,
     /// The words of the entry point; empty: none.
     pub entrypoint: Vec<String>,
@@ -103,7 +99,6 @@ pub struct ImageConfig {
     pub history: Vec<BuildStep>,
 }
 
-/// One step of an image's build history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct BuildStep {
@@ -145,21 +140,17 @@ impl ImageInfo {
 pub struct FileEntry {
     /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
     pub path: String,
-    /// The kind of entry at this path.
     pub kind: FileKind,
     /// The size of a file in bytes; 0 for a second hard link to the same file, and for every other kind.
     pub size: u64,
 }
 
-/// The kind of an entry in a file tree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FileKind {
     /// A file, or a hard link to one.
     File,
-    /// A folder.
     Dir,
-    /// A symbolic link.
     Link,
     /// A device or a pipe.
     Special,
@@ -170,7 +161,6 @@ pub enum FileKind {
 pub struct LayerReadProgress {
     /// The layer being read, counted from 1.
     pub layer: usize,
-    /// The number of layers.
     pub layers: usize,
     /// Bytes read so far, of all layers, compressed as the registry serves them.
     pub bytes: u64,
@@ -184,12 +174,10 @@ pub enum ImageFilesState {
     Reading(LayerReadProgress),
     /// All entries of the file tree, sorted by path.
     Known(Arc<Vec<FileEntry>>),
-    /// A failed read, with its reason.
     Failed(LookupError),
 }
 
 impl ImageFilesState {
-    /// Returns the files, if they were read.
     pub fn known(&self) -> Option<&[FileEntry]> {
         match self {
             Self::Known(files) => Some(files),
@@ -211,7 +199,6 @@ pub struct PlatformPackages {
     pub packages: Option<Vec<Package>>,
 }
 
-/// A package in an image.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Package {
     /// The name, as the package manager writes it.

@@ -4,7 +4,6 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-/// The reason why a query failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "why", content = "text")]
 pub enum LookupError {
@@ -16,7 +15,6 @@ pub enum LookupError {
     NoCredentials,
     /// The operator's own credentials, which could not be read or must not be sent, while the registry requires some.
     Credentials {
-        /// The reason.
         cause: String,
         /// The next step, as an imperative.
         hint: String,
@@ -27,7 +25,6 @@ pub enum LookupError {
     RateLimited,
     /// Any other error status, of the registry or of a proxy or a policy before it.
     Status {
-        /// The HTTP status.
         code: u16,
         /// The reason in the answer's body; may be empty.
         reason: String,
@@ -36,7 +33,6 @@ pub enum LookupError {
     WebPage(String),
     /// A reference that is the id of an image; no registry was asked.
     ImageId,
-    /// Any other failure, with its text.
     Other(String),
 }
 

@@ -33,7 +33,6 @@ pub const FEW_PULLS: usize = 2;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FactSource {
-    /// The registry itself.
     Registry,
     /// The engine's `/distribution` endpoint.
     Engine,
@@ -48,28 +47,20 @@ pub enum Fact<T> {
     /// A query that was never sent.
     #[default]
     Unknown,
-    /// A query in progress.
     Pending,
     /// An answer.
     Known {
-        /// The value in the answer.
         value: T,
-        /// The time of the answer.
         at: Time,
-        /// The source of the answer.
         via: FactSource,
     },
-    /// A query that failed.
     Failed {
-        /// The reason for the failure.
         why: LookupError,
-        /// The time of the failure.
         at: Time,
     },
 }
 
 impl<T> Fact<T> {
-    /// Returns the value, if known.
     pub fn known(&self) -> Option<&T> {
         match self {
             Self::Known { value, .. } => Some(value),
@@ -77,7 +68,6 @@ impl<T> Fact<T> {
         }
     }
 
-    /// Returns the reason, if the query failed.
     pub fn failed(&self) -> Option<&LookupError> {
         match self {
             Self::Failed { why, .. } => Some(why),
@@ -132,7 +122,6 @@ pub struct RateLimit {
 /// The tags of a repository, as the registry lists them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tags {
-    /// The tag names that were read.
     pub names: Vec<String>,
     /// True if the registry has more tags than were read.
     pub cut: bool,

@@ -8,7 +8,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::image::ImageRef;
+use crate::image::{ImageRef, split_host};
 use crate::image_tag::Version;
 use crate::time::Time;
 
@@ -19,7 +19,6 @@ pub const REPOSITORY_HOST: &str = "ghcr.io/pgedge";
 /// The supported `schema_version`.
 const SCHEMA: i64 = 1;
 
-/// The release state of an image.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Stability {
@@ -40,7 +39,6 @@ pub struct VersionEntry {
     pub spock: Option<String>,
     /// The image, including its registry.
     pub image: String,
-    /// The release state of the image: stable or under development.
     pub stability: Stability,
     /// True if the manifest marks the image as the default.
     pub default: bool,
@@ -53,7 +51,6 @@ impl VersionEntry {
     }
 }
 
-/// The source of a version manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase", tag = "from", content = "at")]
 pub enum VersionManifestOrigin {
@@ -63,7 +60,6 @@ pub enum VersionManifestOrigin {
     Url(String),
     /// The copy on disk of what a URL answered an earlier process.
     Cache(String),
-    /// The list built into the program.
     BuiltIn,
 }
 
@@ -78,12 +74,10 @@ impl fmt::Display for VersionManifestOrigin {
     }
 }
 
-/// A parsed version manifest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionManifest {
     /// Images by component, in the manifest's order within each component.
     pub components: BTreeMap<String, Vec<VersionEntry>>,
-    /// The source of this manifest.
     pub origin: VersionManifestOrigin,
     /// The date of the data: of the answer, of the file's last change, or of the built-in list.
     pub at: Option<Time>,
@@ -101,7 +95,6 @@ pub enum VersionManifestError {
     /// An unsupported `schema_version`.
     #[error("unsupported schema_version {0} (want {SCHEMA})")]
     Schema(i64),
-    /// A manifest without PostgreSQL images.
     #[error("manifest missing images.postgres")]
     NoPostgres,
     /// An entry with an invalid version or image.
@@ -111,7 +104,6 @@ pub enum VersionManifestError {
         postgres: String,
         /// The Spock version; may be empty.
         spock: String,
-        /// The problem with the entry.
         why: String,
     },
 }
@@ -124,9 +116,8 @@ struct VersionManifestBody {
     images: BTreeMap<String, Vec<VersionEntryBody>>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(default)]
-#[derive(Default)]
 struct VersionEntryBody {
     postgres_version: String,
     spock_version: String,
@@ -169,7 +160,7 @@ impl VersionManifest {
         Ok(Self { components, origin, at, problem: None })
     }
 
-    fn of(&self, component: &str) -> &[VersionEntry] {
+    pub(super) fn of(&self, component: &str) -> &[VersionEntry] {
         self.components.get(component).map_or(&[], Vec::as_slice)
     }
 
@@ -221,13 +212,17 @@ impl VersionManifest {
     /// Returns the stable images for newer versions with the same majors of PostgreSQL and Spock, newest
     /// first. Without `spock_major`, any version of Spock is included.
     pub fn newer(&self, postgres: &Version, spock_major: Option<u64>) -> Vec<&VersionEntry> {
+        self.newer_of(POSTGRES, postgres, spock_major)
+    }
+
+    pub(super) fn newer_of(&self, component: &str, than: &Version, spock_major: Option<u64>) -> Vec<&VersionEntry> {
         let mut found: Vec<(Version, &VersionEntry)> = self
-            .of(POSTGRES)
+            .of(component)
             .iter()
             .filter(|entry| entry.stability == Stability::Stable)
             .filter(|entry| spock_major.is_none() || major(entry.spock.as_deref()) == spock_major)
             .filter_map(|entry| Some((Version::parse(&entry.version)?, entry)))
-            .filter(|(version, _)| version.major() == postgres.major() && version > postgres)
+            .filter(|(version, _)| version.major() == than.major() && version > than)
             .collect();
         found.sort_by(|a, b| b.0.cmp(&a.0));
         found.into_iter().map(|(_, entry)| entry).collect()
@@ -266,7 +261,7 @@ impl VersionEntryBody {
 
 /// Returns the image with its registry: unchanged if it names one, else below `host`.
 fn with_host(image: &str, host: &str) -> String {
-    let names_one = image.split_once('/').is_some_and(|(first, _)| first.contains(['.', ':']) || first == "localhost");
+    let names_one = split_host(image).0.is_some();
     if names_one || host.is_empty() { image.to_owned() } else { format!("{}/{image}", host.trim_end_matches('/')) }
 }
 

@@ -1,8 +1,6 @@
 //! The `[[accent]]` tables: how the header shows clusters, so that production looks like production.
 
-use toml::de::DeValue;
-
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
+use super::source_text::{ConfigWarning, SourceText, TomlEntry};
 use super::{one_of, string, tables, unknown_key};
 use crate::contract::Glob;
 
@@ -32,7 +30,6 @@ const COLORS: [(&str, AccentColor); 6] = [
 pub struct ClusterAccent {
     /// The pattern for the names of the clusters.
     cluster: Glob,
-    /// The colour of the badge.
     pub color: AccentColor,
     /// The word before the name; empty for none.
     pub word: String,
@@ -60,11 +57,8 @@ fn accent(
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Result<ClusterAccent, ConfigWarning> {
-    let DeValue::Table(table) = entry.value else {
-        return Err(entry.mistyped(text, "a table"));
-    };
     let (mut cluster, mut color, mut word) = (None, AccentColor::Red, String::new());
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         match part.key {
             "cluster" => {
                 let name = string(text, &part)?;

@@ -1,9 +1,7 @@
 //! `[[control_plane]]`: how pgEdge's control plane of a cluster is reached.
 
-use toml::de::DeValue;
-
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use super::{Settings, one_of, string, tables, unknown_key};
+use super::source_text::{ConfigWarning, SourceText, TomlEntry};
+use super::{Settings, one_of, read_each, string, tables, unknown_key};
 
 const KEYS: [&str; 7] = ["cluster", "url", "ca", "cert", "key", "via", "specs"];
 
@@ -44,14 +42,12 @@ pub(super) fn read(
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Vec<ControlPlaneSettings> {
-    let all = tables(text, entry, warnings);
-    all.iter().filter_map(|one| table(text, one).map_err(|warning| warnings.push(warning)).ok()).collect()
+    read_each(text, &tables(text, entry, warnings), table, warnings)
 }
 
 fn table(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ControlPlaneSettings, ConfigWarning> {
-    let DeValue::Table(table) = entry.value else { return Err(entry.mistyped(text, "a table")) };
     let mut settings = ControlPlaneSettings::default();
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         let checked = |is_good: fn(&str) -> bool, wanted: &str| {
             let mistake = || text.warning(&part.span, format!("`{}` is not {wanted}", part.key), None);
             Some(string(text, &part)?).filter(|value| is_good(value)).map(Some).ok_or_else(mistake)

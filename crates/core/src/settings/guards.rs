@@ -4,7 +4,7 @@
 use toml::de::DeValue;
 
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
-use super::{ClusterSettings, Mistakes, Settings, boolean, string, tables, unknown_key};
+use super::{ClusterSettings, Mistakes, Settings, boolean, read_each, string, tables, unknown_key};
 use crate::check::first_names;
 use crate::contract::Glob;
 use crate::fuzzy::nearest;
@@ -14,14 +14,11 @@ const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 /// The keys that forbid changes.
 const OPTIONS: [&str; 2] = ["read_only", "protected"];
 
-/// The protection of a cluster against changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum WriteProtection {
-    /// Changes are allowed.
     None,
     /// Changes are allowed after an additional confirmation.
     Protected,
-    /// Changes are not allowed.
     ReadOnly,
 }
 
@@ -44,7 +41,6 @@ impl WriteProtection {
 pub struct ClusterGuard {
     /// The pattern for the names.
     cluster: Glob,
-    /// The position of the pattern.
     at: ConfigPosition,
     /// Whether nothing may be changed.
     pub read_only: bool,
@@ -79,16 +75,12 @@ impl Settings {
 
 /// Reads the tables. Every mistake in one locks.
 pub(super) fn read(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, mistakes: &mut Mistakes) -> Vec<ClusterGuard> {
-    let all = tables(text, entry, &mut mistakes.other);
-    all.iter().filter_map(|one| guard(text, one).map_err(|warning| mistakes.locking.push(warning)).ok()).collect()
+    read_each(text, &tables(text, entry, &mut mistakes.other), guard, &mut mistakes.locking)
 }
 
 fn guard(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ClusterGuard, ConfigWarning> {
-    let DeValue::Table(table) = entry.value else {
-        return Err(entry.mistyped(text, "a table"));
-    };
     let (mut cluster, mut read_only, mut protected) = (None, None, None);
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         match part.key {
             "cluster" => {
                 let pattern = Glob::text(&string(text, &part)?).map_err(|(_, why)| text.warning(&part.span, why, None));

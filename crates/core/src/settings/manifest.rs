@@ -1,8 +1,6 @@
 //! The `[manifest]` table: the source of the version manifest.
 
-use toml::de::DeValue;
-
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
+use super::source_text::{ConfigWarning, SourceText, TomlEntry};
 use super::{string, unknown_key};
 use crate::image::ImageRef;
 use crate::registry::REPOSITORY_HOST;
@@ -12,16 +10,13 @@ const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 /// The source of the version manifest, and the registry of its images.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VersionManifestSettings {
-    /// The place that it is read from.
     pub source: VersionManifestSource,
     /// The registry and path for images that the manifest names without a registry, such as `ghcr.io/pgedge`.
     pub image_repository_host: String,
 }
 
-/// The place to read the version manifest from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VersionManifestSource {
-    /// The compiled-in list.
     BuiltIn,
     /// A file; a relative path starts at the folder of the configuration file.
     File(String),
@@ -40,14 +35,10 @@ pub(super) fn read(
     text: &SourceText<'_>,
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
-) -> Option<VersionManifestSettings> {
-    let DeValue::Table(table) = entry.value else {
-        warnings.push(entry.mistyped(text, "a table"));
-        return None;
-    };
+) -> Result<VersionManifestSettings, ConfigWarning> {
     let mut manifest = VersionManifestSettings::default();
     let (mut file, mut url) = (None, None);
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         let result = match part.key {
             "file" => string(text, &part).map(|value| file = Some(value)),
             "url" => string(text, &part).map(|value| {
@@ -55,19 +46,7 @@ pub(super) fn read(
                 warnings.extend(odd(&value).map(|(message, hint)| text.warning(&part.span, message, hint)));
                 url = Some(value);
             }),
-            "image_repository_host" => {
-                let host = string(text, &part).map(|value| value.trim_end_matches('/').to_owned());
-                host.and_then(|host| match ImageRef::parse(&format!("{host}/image")) {
-                    Ok(_) => {
-                        manifest.image_repository_host = host;
-                        Ok(())
-                    }
-                    Err(error) => {
-                        let hint = Some("write it like `ghcr.io/pgedge`".to_owned());
-                        Err(text.warning(&part.span, format!("`{}`: {error}", part.key), hint))
-                    }
-                })
-            }
+            "image_repository_host" => repository_host(text, &part).map(|host| manifest.image_repository_host = host),
             _ => Err(unknown_key(text, &part, &KEYS)),
         };
         warnings.extend(result.err());
@@ -81,7 +60,15 @@ pub(super) fn read(
         (None, Some(url)) => VersionManifestSource::Url(url),
         (None, None) => VersionManifestSource::BuiltIn,
     };
-    Some(manifest)
+    Ok(manifest)
+}
+
+fn repository_host(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, ConfigWarning> {
+    let host = string(text, entry)?.trim_end_matches('/').to_owned();
+    let hint = || Some("write it like `ghcr.io/pgedge`".to_owned());
+    ImageRef::parse(&format!("{host}/image"))
+        .map_err(|error| text.warning(&entry.span, format!("`{}`: {error}", entry.key), hint()))?;
+    Ok(host)
 }
 
 /// Returns the problem with a URL, and a hint, if there is one.

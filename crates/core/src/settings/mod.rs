@@ -67,9 +67,7 @@ const CLUSTER_KEYS: [&str; 6] = ["name", "host", "context", "swarm", "read_only"
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of its own")]
 pub struct Settings {
-    /// The name of the theme.
     pub theme: String,
-    /// The name of the keymap.
     pub keymap: String,
     /// True if symbols and lines are drawn in ASCII.
     pub ascii: bool,
@@ -83,7 +81,6 @@ pub struct Settings {
     pub stuck_seconds: u32,
     /// The image of the job that asks a probe.
     pub probe_image: String,
-    /// The place where changes are journaled.
     pub journal: JournalStore,
     /// The way to call the operator when a change ends or asks.
     pub notify: NotificationKind,
@@ -91,7 +88,6 @@ pub struct Settings {
     pub title: bool,
     /// True if the console begins with the mouse on.
     pub mouse: bool,
-    /// The source of the version manifest.
     pub manifest: VersionManifestSettings,
     /// The base images of images that do not name theirs, by repository as references write it.
     pub bases: BTreeMap<String, String>,
@@ -120,9 +116,7 @@ pub enum JournalStore {
 /// The way to call the operator when a change ends or asks a question.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum NotificationKind {
-    /// No notification.
     None,
-    /// The terminal's bell.
     #[default]
     Bell,
     /// A desktop notification (OSC 9), where the terminal supports it.
@@ -134,9 +128,7 @@ pub enum NotificationKind {
 /// A Docker endpoint of the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClusterSettings {
-    /// The display name.
     pub name: String,
-    /// The way to reach it.
     pub reach: EndpointSetting,
     /// The id of its swarm, by which it is known under any address.
     pub swarm: Option<String>,
@@ -149,7 +141,6 @@ pub struct ClusterSettings {
 /// The way to reach a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EndpointSetting {
-    /// The name of a Docker context.
     Context(String),
     /// The addresses of its managers, as in `DOCKER_HOST`; the next one is used when one does not answer.
     Hosts(Vec<String>),
@@ -278,11 +269,13 @@ impl Settings {
             "title" => self.title = boolean(text, entry)?,
             "mouse" => self.mouse = boolean(text, entry)?,
             "accent" => self.accents = accents::read(text, entry, &mut mistakes.other),
-            "bases" => self.bases = bases(text, entry, &mut mistakes.other),
-            "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other).unwrap_or_default(),
+            "bases" => self.bases = read_each(text, &entry.table(text)?, base, &mut mistakes.other),
+            "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other)?,
             "control_plane" => self.control_planes = control_plane::read(text, entry, &mut mistakes.other),
             "trust" => self.trust = trust::read(text, entry, &mut mistakes.locking),
-            "tag_patterns" => self.tag_patterns = tag_patterns(text, entry, &mut mistakes.other),
+            "tag_patterns" => {
+                self.tag_patterns = read_each(text, &entry.table(text)?, tag_pattern, &mut mistakes.other);
+            }
             "guard" => self.guards = guards::read(text, entry, mistakes),
             "cluster" => self.clusters(text, entry, mistakes),
             // It may be a rule of trust.
@@ -355,12 +348,9 @@ fn cluster(
     entry: &TomlEntry<'_, '_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Result<ClusterSettings, ConfigWarning> {
-    let DeValue::Table(table) = entry.value else {
-        return Err(entry.mistyped(text, "a table"));
-    };
     let (mut name, mut host, mut context, mut swarm) = (None, None, None, None);
     let (mut read_only, mut protected) = (false, false);
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         let result = match part.key {
             "name" => string(text, &part).map(|value| name = Some(value)),
             "host" => strings(text, &part).map(|value| host = Some(value)),
@@ -387,52 +377,38 @@ fn cluster(
     Ok(ClusterSettings { name, reach, swarm, read_only, protected })
 }
 
-/// Reads `[bases]`, the base images of images that do not name theirs.
+/// Reads an entry of `[bases]`, the base images of images that do not name theirs.
 /// A key is a repository as references write it, a value is the reference of its base image.
-fn bases(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> BTreeMap<String, String> {
-    let mut bases = BTreeMap::new();
-    let DeValue::Table(table) = entry.value else {
-        warnings.push(entry.mistyped(text, "a table"));
-        return bases;
-    };
-    for part in in_order(table) {
-        let base = string(text, &part).and_then(|base| match ImageRef::parse(&base) {
-            Ok(_) => Ok(base),
-            Err(error) => Err(text.warning(&part.span, format!("`{base}`: {error}"), None)),
-        });
-        match base {
-            Ok(base) => drop(bases.insert(part.key.to_owned(), base)),
-            Err(warning) => warnings.push(warning),
-        }
-    }
-    bases
+fn base(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<(String, String), ConfigWarning> {
+    let base = string(text, entry)?;
+    ImageRef::parse(&base).map_err(|error| text.warning(&entry.span, format!("`{base}`: {error}"), None))?;
+    Ok((entry.key.to_owned(), base))
 }
 
-fn tag_patterns(
+fn tag_pattern(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<(String, String), ConfigWarning> {
+    let no_repository = || text.warning(&entry.key_span, format!("`{}` is no repository", entry.key), None);
+    let repository = repository(entry.key).ok_or_else(no_repository)?;
+    let pattern = string(text, entry)?;
+    let hint = || Some(r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'".to_owned());
+    crate::release::whole_tag(&pattern)
+        .map_err(|why| text.warning(&entry.span, format!("the pattern cannot be used: {why}"), hint()))?;
+    Ok((repository, pattern))
+}
+
+/// Returns a repository with its registry; `None` for any other text, also one with a tag or a digest.
+fn repository(name: &str) -> Option<String> {
+    let image = ImageRef::parse(name).ok().filter(|it| it.tag.is_none() && it.digest.is_none())?;
+    Some(image.canonical_repository())
+}
+
+/// Reads each entry; one with a mistake is left out.
+fn read_each<T, C: FromIterator<T>>(
     text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
+    entries: &[TomlEntry<'_, '_>],
+    read: fn(&SourceText<'_>, &TomlEntry<'_, '_>) -> Result<T, ConfigWarning>,
     warnings: &mut Vec<ConfigWarning>,
-) -> BTreeMap<String, String> {
-    let DeValue::Table(table) = entry.value else {
-        warnings.push(entry.mistyped(text, "a table"));
-        return BTreeMap::new();
-    };
-    let pattern = |part: &TomlEntry<'_, '_>| {
-        let repository =
-            crate::image::ImageRef::parse(part.key).ok().filter(|it| it.tag.is_none() && it.digest.is_none());
-        let repository =
-            repository.ok_or_else(|| text.warning(&part.key_span, format!("`{}` is no repository", part.key), None))?;
-        let pattern = string(text, part)?;
-        let hint = || Some(r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'".to_owned());
-        crate::release::whole_tag(&pattern)
-            .map_err(|why| text.warning(&part.span, format!("the pattern cannot be used: {why}"), hint()))?;
-        Ok((repository.canonical_repository(), pattern))
-    };
-    in_order(table).iter().filter_map(|part| pattern(part).map_err(|warning| warnings.push(warning)).ok()).collect()
+) -> C {
+    entries.iter().filter_map(|one| read(text, one).map_err(|warning| warnings.push(warning)).ok()).collect()
 }
 
 fn unknown_key(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, known: &[&'static str]) -> ConfigWarning {

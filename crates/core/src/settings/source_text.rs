@@ -17,7 +17,6 @@ pub const WARNINGS: usize = 100;
 pub struct SourceText<'t> {
     /// The path or name of the file.
     pub file: &'t str,
-    /// The content of the file.
     pub text: &'t str,
     /// The byte offsets at which the lines start: a file can have a warning for each.
     line_starts: OnceLock<Arc<[usize]>>,
@@ -82,7 +81,6 @@ pub struct TomlEntry<'a, 't> {
 }
 
 impl TomlEntry<'_, '_> {
-    /// Names the value's type for a message.
     fn kind(&self) -> &'static str {
         match self.value {
             DeValue::String(_) => "a string",
@@ -92,6 +90,14 @@ impl TomlEntry<'_, '_> {
             DeValue::Datetime(_) => "a date",
             DeValue::Array(_) => "a list",
             DeValue::Table(_) => "a table",
+        }
+    }
+
+    /// Returns the entries of the value in the order of the file, or a warning if it is no table.
+    pub(super) fn table(&self, text: &SourceText<'_>) -> Result<Vec<Self>, ConfigWarning> {
+        match self.value {
+            DeValue::Table(table) => Ok(in_order(table)),
+            _ => Err(self.mistyped(text, "a table")),
         }
     }
 
@@ -149,9 +155,7 @@ pub struct ConfigWarning {
     pub line: usize,
     /// The column in characters, from 1.
     pub column: usize,
-    /// The problem.
     pub message: String,
-    /// The recommended action, if any.
     pub hint: Option<String>,
 }
 

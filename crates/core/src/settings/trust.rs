@@ -2,11 +2,8 @@
 
 use std::path::Path;
 
-use toml::de::DeValue;
-
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use super::{string, strings, tables, unknown_key};
-use crate::image::ImageRef;
+use super::source_text::{ConfigWarning, SourceText, TomlEntry};
+use super::{read_each, repository, string, strings, tables, unknown_key};
 use crate::registry::signature::{Signer, TrustRule};
 
 const KEYS: [&str; 5] = ["repositories", "key", "identity", "issuer", "root"];
@@ -17,14 +14,12 @@ pub(super) fn read(
     entry: &TomlEntry<'_, '_>,
     locking: &mut Vec<ConfigWarning>,
 ) -> Vec<TrustRule> {
-    let all = tables(text, entry, locking);
-    all.iter().filter_map(|one| rule(text, one).map_err(|warning| locking.push(warning)).ok()).collect()
+    read_each(text, &tables(text, entry, locking), rule, locking)
 }
 
 fn rule(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<TrustRule, ConfigWarning> {
-    let DeValue::Table(table) = entry.value else { return Err(entry.mistyped(text, "a table")) };
     let (mut repositories, mut key, mut identity, mut issuer, mut root) = (Vec::new(), None, None, None, None);
-    for part in in_order(table) {
+    for part in entry.table(text)? {
         let folder = Path::new(text.file).parent().unwrap_or(Path::new(""));
         let path = || string(text, &part).map(|file| Some(folder.join(file).display().to_string()));
         match part.key {
@@ -56,17 +51,11 @@ fn rule(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<TrustRule, C
 
 /// Returns a repository, or a beginning with its `*`, as it is compared: with its registry.
 fn canonical(name: &str) -> Option<String> {
-    let whole = |name: &str| {
-        ImageRef::parse(name)
-            .ok()
-            .filter(|it| it.tag.is_none() && it.digest.is_none())
-            .map(|it| it.canonical_repository())
-    };
     match name.strip_suffix('*') {
         Some("") => Some(name.to_owned()),
         // `ghcr.io*` would be taken for an official image, and match nothing.
         Some(start) if !start.contains('/') && start.contains(['.', ':']) => None,
-        Some(start) => Some(format!("{}*", whole(&format!("{start}x"))?.strip_suffix('x')?)),
-        None => whole(name),
+        Some(start) => Some(format!("{}*", repository(&format!("{start}x"))?.strip_suffix('x')?)),
+        None => repository(name),
     }
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 /// The environment, by name.
 pub type Variables = BTreeMap<String, String>;
 
-/// A part of a value.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Part<'a> {
     Text(&'a str),
@@ -38,7 +37,6 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
     Ok(all)
 }
 
-/// Returns the value of one part.
 pub(super) fn value<'a>(part: &Part<'a>, variables: &'a Variables) -> Result<&'a str, String> {
     let (name, rule) = match part {
         Part::Text(text) => return Ok(text),

@@ -36,7 +36,6 @@ macro_rules! words {
 }
 
 words! {
-    /// The role of a node in the swarm.
     Role {
         /// A manager: it holds the Raft store and serves the swarm API.
         Manager = "manager",
@@ -74,7 +73,6 @@ words! {
 words! {
     /// The state of a task; the order of the variants is that of its life cycle.
     TaskState {
-        /// The task was created.
         New = "new",
         /// Resources of the task, such as networks, were allocated.
         Allocated = "allocated",
@@ -82,7 +80,6 @@ words! {
         Pending = "pending",
         /// The scheduler assigned a node.
         Assigned = "assigned",
-        /// The node accepted the task.
         Accepted = "accepted",
         /// The node pulls the image and prepares the container.
         Preparing = "preparing",
@@ -160,7 +157,6 @@ words! {
     FailureAction {
         /// The rollout stops, and the failed tasks stay.
         Pause = "pause",
-        /// The rollout continues.
         Continue = "continue",
         /// The engine rolls back to the previous spec.
         Rollback = "rollback",
@@ -174,7 +170,6 @@ words! {
         Any = "any",
         /// Restart after an end with an error.
         OnFailure = "on-failure",
-        /// No restart.
         None = "none",
     }
 }

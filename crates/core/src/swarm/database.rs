@@ -36,7 +36,6 @@ pub enum TaskPair {
 /// Folders that hold no data of a database server, whatever its image.
 const NO_DATA: [&str; 7] = ["/etc", "/run", "/var/run", "/tmp", "/var/log", "/dev", "/docker-entrypoint-initdb.d"];
 
-/// A service that runs a database server.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Database<'a> {
     service: &'a Service,
@@ -77,9 +76,8 @@ impl<'a> Database<'a> {
         let of_image = ImageRef::parse(service.image()).ok().and_then(|image| Product::of_image(&image));
         let of_image = of_image.filter(is_database);
         let of_mount = || service.storage.iter().find_map(product_in);
-        let has_data_variable = service.names.environment.iter().any(|name| name == "PGDATA");
         let is_server = of_image.is_some()
-            || has_data_variable
+            || has_data_variable(service)
             || is_postgres(service)
             || MemberRole::of(service) != MemberRole::Unknown;
         let product = of_image.or_else(of_mount);
@@ -88,12 +86,12 @@ impl<'a> Database<'a> {
 
     /// Returns whether it is the product of this name. A command of its own may start another one than its image names.
     pub(crate) fn is(&self, name: &str) -> bool {
-        let has_data_variable = || self.service.names.environment.iter().any(|name| name == "PGDATA");
         match self.service.names.command.program.as_str() {
             "etcd" => name == "etcd",
-            _ => {
-                self.product.map_or_else(|| name == "PostgreSQL" && has_data_variable(), |product| product.name == name)
-            }
+            _ => self.product.map_or_else(
+                || name == "PostgreSQL" && has_data_variable(self.service),
+                |product| product.name == name,
+            ),
         }
     }
 
@@ -131,6 +129,10 @@ impl<'a> Database<'a> {
         };
         is_same_product && GroupKey::of(self.service) == GroupKey::of(other.service)
     }
+}
+
+fn has_data_variable(service: &Service) -> bool {
+    service.names.environment.iter().any(|name| name == "PGDATA")
 }
 
 fn product_in(mount: &WritableMount) -> Option<&'static Product> {

@@ -15,16 +15,15 @@ use std::time::Duration;
 
 use crashes::is_current;
 
-use super::task::{TaskSlotKey, slot_key, tasks_by_slot};
+use super::task::tasks_by_slot;
 use crate::id::NodeId;
 use crate::swarm::{
     Availability, Node, NodeState, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState, candidates,
 };
 use crate::time::{Time, span};
 
-pub(crate) use crashes::has_crashed;
 pub use crashes::{CrashCount, CrashSeries};
-pub(crate) use crashes::{TroubleStart, trouble_start};
+pub(crate) use crashes::{TroubleStart, has_crashed, trouble_start};
 pub use state::HealthState;
 
 /// The newest task error that explains the present state of a service: of a task with the service's current image and
@@ -41,6 +40,12 @@ pub struct TaskError {
     pub image: String,
 }
 
+impl TaskError {
+    fn of(task: &Task, text: String) -> Self {
+        Self { text, node: task.node.clone(), at: task.since, image: task.image.to_string() }
+    }
+}
+
 /// The last image change that the engine remembers, from the service's `PreviousSpec`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplacedImage {
@@ -50,14 +55,11 @@ pub struct ReplacedImage {
     pub at: Option<Time>,
 }
 
-/// The assessed health of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Health {
-    /// The state in one word.
     pub state: HealthState,
     /// The number of running tasks, not counting those on nodes that are down.
     pub running: u64,
-    /// The number of wanted tasks.
     pub desired: u64,
     /// The number of running tasks with the spec's image; equal to `running` if no rollout is in progress.
     pub fresh: u64,
@@ -125,28 +127,17 @@ pub(crate) fn assess(
         } else {
             None
         },
-        changed: service.previous.as_ref().filter(|previous| previous.image != service.image()).map(|previous| {
-            ReplacedImage {
-                from: previous.image.clone(),
-                at: service.update.as_ref().and_then(|update| update.started).or(service.updated),
-            }
-        }),
+        changed: service
+            .previous
+            .as_ref()
+            .filter(|previous| previous.image != service.image())
+            .map(|previous| ReplacedImage { from: previous.image.clone(), at: service.last_update() }),
         since,
         since_is_least,
         restarted,
         crashes: if is_loud || restarted.is_some() { view.crashes().map(Box::new) } else { None },
         engine_rolled_back: service.is_rolled_back_by_engine(),
     }
-}
-
-/// The tasks of a slot that ended lately, in figures.
-#[derive(Default)]
-struct SlotEnds {
-    /// The number of those that had run for a while.
-    after_a_while: u32,
-    all: u32,
-    /// Set if one failed; the others ended with exit code 0.
-    has_failure: bool,
 }
 
 struct HealthInput<'a> {
@@ -329,7 +320,7 @@ impl<'a> HealthInput<'a> {
     }
 
     fn slot_loop(&self, tasks: &[&Task], is_paused: bool) -> Option<HealthState> {
-        let mut ends = SlotEnds::default();
+        let (mut ends, mut long_runs, mut has_failure) = (0, 0, false);
         for task in tasks {
             let ended = task.state == TaskState::Failed
                 || (task.state == TaskState::Complete && self.service.restart == RestartCondition::Any);
@@ -337,18 +328,14 @@ impl<'a> HealthInput<'a> {
             if !ended || self.now.since(since) >= LOOP_WINDOW || !self.is_current(task) {
                 continue;
             }
-            ends.after_a_while += u32::from(since.since(created) >= LIVED);
-            ends.all += 1;
-            ends.has_failure |= task.state == TaskState::Failed;
+            long_runs += u32::from(since.since(created) >= LIVED);
+            ends += 1;
+            has_failure |= task.state == TaskState::Failed;
         }
         let is_young = |task: &Task| task.since.is_some_and(|since| self.now.since(since) < RECOVERED);
         let is_up = |task: &&Task| task.desired == TaskState::Running && self.is_running(task) && is_young(task);
-        let loops = ends.after_a_while >= 2 || (ends.all >= 2 && (is_paused || tasks.iter().any(is_up)));
-        loops.then_some(if ends.has_failure { HealthState::CrashLoop } else { HealthState::Restarting })
-    }
-
-    fn slot<'t>(&self, task: &'t Task) -> TaskSlotKey<'t> {
-        slot_key(self.service, task)
+        let loops = long_runs >= 2 || (ends >= 2 && (is_paused || tasks.iter().any(is_up)));
+        loops.then_some(if has_failure { HealthState::CrashLoop } else { HealthState::Restarting })
     }
 
     /// Returns whether a task gets its image for longer than usual: the failures before it are not what holds it up.
@@ -390,12 +377,7 @@ impl<'a> HealthInput<'a> {
             return Some(ended);
         }
         let Some(newest) = newest else { return self.used_up_restarts().filter(|_| fails) };
-        Some(TaskError {
-            text: newest.error.to_string(),
-            node: newest.node.clone(),
-            at: newest.since,
-            image: newest.image.to_string(),
-        })
+        Some(TaskError::of(newest, newest.error.to_string()))
     }
 
     /// Returns the time of the newest failure of a task with the current image, if it is recent.
@@ -464,11 +446,9 @@ impl<'a> HealthInput<'a> {
         let newest = || self.tasks.iter().filter_map(|task| task.since).max().or(self.service.updated);
         (running.or_else(newest), false)
     }
-}
 
-impl HealthInput<'_> {
     fn is_job(&self) -> bool {
-        matches!(self.service.mode, ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob)
+        self.service.mode.is_job()
     }
 
     fn running(&self) -> u64 {
@@ -544,13 +524,9 @@ impl HealthInput<'_> {
         if nodes.iter().any(|node| node.takes_tasks()) {
             return None;
         }
-        let standing = |node: &Node| match node.state {
-            NodeState::Ready => node.availability.label().to_owned(),
-            _ => node.state.to_string(),
-        };
         let why = match nodes.as_slice() {
             [] => format!("none satisfies {}", self.service.constraints.join(" and ")),
-            [node] => format!("{} is {}", node.hostname, standing(node)),
+            [node] => format!("{} is {}", node.hostname, node.standing()),
             _ => format!("none of its {} nodes is ready and active", nodes.len()),
         };
         Some(crate::sanitize::clean(&format!("runs on no node: {why}")))
@@ -599,9 +575,7 @@ impl HealthInput<'_> {
         let nodes: BTreeSet<NodeId> = self.slots.iter().filter_map(lost).collect();
         nodes.into_iter().collect()
     }
-}
 
-impl HealthInput<'_> {
     /// Returns whether every task that is missing went, or was asked for, only just now.
     fn is_replacing(&self) -> bool {
         let is_recent = |at: Option<Time>| at.is_some_and(|at| self.now.since(at) < STALLED);

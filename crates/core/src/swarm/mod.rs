@@ -27,9 +27,8 @@ use crate::id::{NodeId, ServiceId};
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
 pub(crate) use database::{Database, MemberRole};
 pub use database::{TaskPair, WritableMount, shared_database};
-pub(crate) use editable_fields::NODE_ROLE;
 pub use editable_fields::{AVAILABILITY, FORCE, IMAGE, PLACEMENT, REPLICAS, UPDATE_POLICY, WHOLE_NODE};
-pub(crate) use editable_fields::{PLATFORMS, with_image};
+pub(crate) use editable_fields::{NODE_ROLE, PLATFORMS, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, hex, is_postgres, member_of};
 pub(crate) use group::{SERVICE_ID, STACK_IMAGE};
 pub use health::{CrashCount, CrashSeries, Health, HealthState, ReplacedImage, TaskError};
@@ -47,27 +46,21 @@ pub use spec_parts::{
     SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
 };
 pub(crate) use spec_parts::{PartDifference, part_differences};
-pub use task::is_about_image;
-pub use task::share_slot;
 pub(crate) use task::tasks_by_slot;
-pub use task::{RestartLimit, Task};
+pub use task::{RestartLimit, Task, is_about_image, share_slot};
 pub(crate) use tasks_ended_by_scaling::scale_down;
 
 /// One node of the swarm, from `/nodes`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
     pub id: NodeId,
-    /// The host name.
     pub hostname: String,
-    /// The role: manager or worker.
     pub role: Role,
-    /// Set on the leader of the managers.
     pub leader: bool,
     /// A manager's reachability as the leader sees it (`reachable`); `None` for workers.
     pub reachability: Option<String>,
     /// The operator's setting whether the node takes tasks.
     pub availability: Availability,
-    /// The state of the node's connection to the managers.
     pub state: NodeState,
     /// The engine's explanation of the state (`heartbeat failure`); may be empty.
     pub state_message: String,
@@ -95,6 +88,11 @@ impl Node {
         self.state == NodeState::Ready && self.availability == Availability::Active
     }
 
+    /// Returns its state in one word: its availability while it is ready.
+    pub(crate) fn standing(&self) -> &str {
+        if self.state == NodeState::Ready { self.availability.label() } else { self.state.as_str() }
+    }
+
     /// Returns whether the node is a manager that the leader reaches.
     pub fn is_reachable_manager(&self) -> bool {
         self.reachability.as_deref() == Some("reachable")
@@ -106,7 +104,6 @@ impl Node {
     }
 }
 
-/// Returns nodes by their ids.
 pub fn nodes_by_id(nodes: Vec<Node>) -> BTreeMap<NodeId, Node> {
     nodes.into_iter().map(|node| (node.id.clone(), node)).collect()
 }
@@ -204,7 +201,6 @@ impl UpdatePolicy {
 /// The engine's report on the last rollout of a service (`UpdateStatus`).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UpdateStatus {
-    /// The state of the rollout.
     pub state: UpdateState,
     /// The engine's message; after a failure it names the failed task.
     pub message: String,
@@ -276,7 +272,6 @@ pub struct Service {
     pub updated: Option<Time>,
     /// The labels of the service; container labels are not among them.
     pub labels: BTreeMap<String, String>,
-    /// The editable fields of the spec.
     pub places: EditableFields,
     /// The hash of the rest of the spec.
     pub rest: UntouchedHash,
@@ -293,7 +288,6 @@ pub struct Service {
     pub compared: Option<Box<ComparedSpecs>>,
     /// The placement rules of the previous spec, if they differ.
     pub previous_placement: Option<Box<PlacementRules>>,
-    /// The mode, with the number of wanted tasks.
     pub mode: ServiceMode,
     /// The number of replicas exactly as in the spec, to edit it; `None` if it is absent, which the engine takes as 1.
     pub replicas: Option<serde_json::Value>,
@@ -312,7 +306,6 @@ pub struct Service {
     pub stop_grace: Duration,
     /// The start period of the health check; `None` without a health check.
     pub health_start: Option<Duration>,
-    /// What the spec says about the health check.
     pub health_check: HealthCheck,
     /// Set when the service uses host ports, or writable binds or volumes, so that two of its
     /// tasks would conflict on one node.
@@ -338,7 +331,6 @@ pub struct Service {
 }
 
 impl Service {
-    /// Returns the image reference in the spec.
     pub fn image(&self) -> &str {
         &self.places.image
     }
@@ -445,7 +437,6 @@ impl<'a> NodeNames<'a> {
         Self { shared: nodes.map(|node| node.hostname.as_str()).filter(|name| !seen.insert(*name)).collect() }
     }
 
-    /// Returns the name of a node.
     pub fn of(&self, node: &Node) -> String {
         if !self.shared.contains(node.hostname.as_str()) {
             return node.hostname.clone();

@@ -20,7 +20,6 @@ pub enum HealthCheck {
     /// The spec says nothing, so the image's check applies, if it has one.
     #[default]
     Inherited,
-    /// The spec turns the check off.
     Disabled,
     /// The spec has a check.
     Defined {

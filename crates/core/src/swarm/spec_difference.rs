@@ -20,12 +20,10 @@ pub struct SpecDifference {
 }
 
 impl SpecDifference {
-    /// Creates a difference that has no details.
     pub fn of(path: &str) -> Self {
         Self { path: path.to_owned(), ..Self::default() }
     }
 
-    /// Returns whether it is a part of the task template.
     pub fn is_in_template(&self) -> bool {
         self.path.starts_with("/TaskTemplate/")
     }

@@ -12,7 +12,6 @@ impl NameList {
         self.0.split('\n').filter(|name| !name.is_empty())
     }
 
-    /// Returns whether the list has no name.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -34,7 +33,6 @@ pub struct SpecNames {
     pub ports: NameList,
     /// The mounts in Docker's notation: `pgdata:/var/lib/postgresql`, with `:ro` for one that cannot be written.
     pub mounts: NameList,
-    /// The ids of the networks.
     pub networks: NameList,
     pub secrets: NameList,
     pub configs: NameList,

@@ -59,7 +59,6 @@ impl fmt::Debug for Fingerprint {
     }
 }
 
-/// One part of a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecPart {
     pub key: PartKey,
@@ -142,7 +141,6 @@ pub struct OuterParts {
     pub host_ports: Vec<HostModePort>,
 }
 
-/// All parts of a spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecContent {
     pub template: Arc<TemplateParts>,

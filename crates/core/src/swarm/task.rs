@@ -58,9 +58,9 @@ pub struct Task {
 }
 
 impl Task {
-    /// How long the engine's rollback waits for the stop of a task that has no node (61 s on 28.5). An update ends such a task at
-    /// once, because it raises the version of the spec.
-    pub(crate) const UNPLACED_STOP: Duration = Duration::from_secs(60);
+    /// How long the engine waits for the stop of a task before it starts the next one (61 s on 28.5). Its rollback waits that long
+    /// for a task that has no node; an update ends such a task at once, because it raises the version of the spec.
+    pub(crate) const AWAITED_STOP: Duration = Duration::from_secs(60);
 
     /// Returns whether the task was refused by every node.
     pub(crate) fn is_unplaced(&self) -> bool {
@@ -70,6 +70,16 @@ impl Task {
     /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.
     pub(crate) fn lifetime(&self) -> Duration {
         self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()
+    }
+
+    /// Returns whether it was told to stop, and has not ended yet.
+    pub fn is_stopping(&self) -> bool {
+        !self.state.is_over() && self.desired > TaskState::Complete
+    }
+
+    /// Returns the time at which it entered its state. A task that is told to stop reports `running` once more, with a new time.
+    pub fn state_since(&self) -> Option<Time> {
+        self.since.or(self.created).filter(|_| !self.is_stopping())
     }
 
     /// Returns what tasks have in common that replace each other: a service, and a slot or, without one, a node.
@@ -206,6 +216,14 @@ pub(crate) fn tasks_by_slot<'t>(service: &Service, tasks: &'t [Task]) -> Vec<Vec
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sample;
+
+    #[test]
+    fn the_start_of_a_task_that_is_being_stopped_is_not_known() {
+        let task = sample::task("t", &sample::service("web", "app:1"), "n", TaskState::Running, 1);
+        assert!(task.state_since().is_some());
+        assert_eq!(Task { desired: TaskState::Shutdown, ..task }.state_since(), None);
+    }
 
     #[test]
     fn a_failed_pull_is_known_in_the_words_of_each_engine() {

@@ -22,7 +22,6 @@ use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 use crate::world::World;
 
-/// An image that a service can be updated to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
     pub level: Level,
@@ -71,13 +70,16 @@ pub struct Survey(BTreeMap<String, (Arc<Tags>, Result<NewerTags, String>)>);
 
 /// Returns the queries for a service that are cheap: its repository's tags, and the digest that its tag names now.
 pub fn queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
-    let Some(image) = ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
-    else {
+    let Some(image) = tagged_image(service) else {
         return BTreeSet::new();
     };
     let head = image.digest.as_ref().map(|_| FactQuery::Digest(image.without_digest().to_owned()));
     let all = head.into_iter().chain([FactQuery::Tags(image.repository().to_owned())]);
     all.filter(|query| !crate::check::is_answered(query, facts)).collect()
+}
+
+fn tagged_image(service: &Service) -> Option<ImageRef> {
+    ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
 }
 
 fn built(text: &str, facts: &Facts) -> Option<Time> {
@@ -89,8 +91,7 @@ impl Survey {
     pub fn of(&mut self, service: &Service, world: &World, facts: &Facts) -> Outdated {
         let (id, name, text) = (service.id.clone(), service.name.clone(), service.image().to_owned());
         let mut row = Outdated { service: id, name, built: built(&text, facts), image: text, ..Outdated::default() };
-        let Some(image) = ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
-        else {
+        let Some(image) = tagged_image(service) else {
             return Outdated { unknown: Some("the image has no tag".to_owned()), ..row };
         };
         let rolled_back = RolledBack::of(world, &GroupKey::of(service), service);
@@ -237,9 +238,9 @@ pub fn summary(rows: &[Outdated]) -> String {
             .filter(|count| *count > 0 || at == 0)
             .map(|count| format!("{count} {words}"))
     };
-    let words = ["can be updated", "with nothing to offer", "not known in full", "being looked up"];
+    let words = ["can be updated", "without an update", "not known in full", "being looked up"];
     let counts: Vec<String> = words.into_iter().enumerate().filter_map(count).collect();
-    format!("of {} {}: {}", rows.len(), crate::name_list::plural(rows.len(), "service"), counts.join(", "))
+    format!("of {}: {}", crate::name_list::counted(rows.len(), "service"), counts.join(", "))
 }
 
 /// Returns the edit of a group's pins that gives these services these images.

@@ -1,7 +1,7 @@
 //! The crashes that were seen in the last hour. The engine forgets tasks, five a slot, so a crash loop soon outruns its
 //! history.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
 use crate::id::ServiceId;
@@ -20,8 +20,8 @@ pub(super) struct SeenCrashes(BTreeMap<ServiceId, ServiceCrashes>);
 /// The crashes of one service, whatever image its tasks had: an update or a rollback takes none of them back.
 #[derive(Clone, Debug, Default)]
 struct ServiceCrashes {
-    /// The tasks of the newest history, by their [`fingerprint`].
-    known: BTreeSet<u64>,
+    /// The tasks of the newest history, by their [`fingerprint`], sorted.
+    known: Box<[u64]>,
     /// The crashed tasks that are counted, each with the minute when it was last in the history. While an engine starts, its
     /// tasks can be missing there for a moment.
     counted: BTreeMap<u64, i64>,
@@ -46,7 +46,7 @@ impl SeenCrashes {
         let seen = self.0.entry(service.id.clone()).or_default();
         for tasks in tasks_by_slot(service, tasks) {
             // The engine removes the oldest first: if one that was known is still there, no newer one is missing.
-            let is_whole = tasks.iter().any(|task| seen.known.contains(&fingerprint(task)));
+            let is_whole = tasks.iter().any(|task| seen.known.binary_search(&fingerprint(task)).is_ok());
             let oldest = tasks.iter().filter_map(|task| task.created).min().filter(|_| !is_whole);
             seen.complete_since = seen.complete_since.max(oldest.unwrap_or_default());
         }
@@ -58,6 +58,7 @@ impl SeenCrashes {
         }
         seen.counted.retain(|_, minute| *minute >= now.0 / MINUTE - KEPT);
         seen.known = tasks.iter().map(fingerprint).collect();
+        seen.known.sort_unstable();
         seen.by_minute.retain(|minute, _| *minute >= (now.0 - HOUR) / MINUTE);
         if seen.by_minute.is_empty() && seen.counted.is_empty() {
             self.forget(&service.id);

@@ -47,6 +47,12 @@ impl World {
         left: &mut BTreeSet<GroupKey>,
         now: Time,
     ) -> Vec<ServiceId> {
+        if self.services.is_empty() {
+            // A tree that is built at once takes half the memory of one that grows.
+            self.groups_are_old |= !services.is_empty();
+            self.services = services.into_iter().map(|service| (service.id.clone(), service)).collect();
+            return self.services.keys().cloned().collect();
+        }
         services.into_iter().filter_map(|service| self.put(service, left, now)).collect()
     }
 
@@ -191,8 +197,12 @@ impl World {
 
 /// Replaces the running tasks of a service by those that are listed now; returns whether they differ.
 fn replace_running(known: &mut Vec<Task>, mut listed: Vec<Task>) -> bool {
-    // What is being removed is in no list of running tasks, and in no later one either.
-    let is_kept = |task: &Task| !matches!(task.desired, TaskState::Running | TaskState::Remove);
+    // What is being removed is in no list of running tasks, and in no later one either. While it runs, its history is read again.
+    let is_kept = |task: &Task| match task.desired {
+        TaskState::Running => false,
+        TaskState::Remove => task.state == TaskState::Running,
+        _ => true,
+    };
     if listed.is_empty() && known.iter().all(is_kept) {
         return false;
     }

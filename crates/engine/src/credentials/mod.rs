@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -24,6 +24,7 @@ use pinnace_core::registry::LookupError;
 
 use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
 
+use crate::lock;
 use crate::text_files::{FileKind, read_text};
 pub use pinnace_core::redacted::Redacted;
 
@@ -84,7 +85,6 @@ pub struct CredentialStore(Arc<CredentialStoreInner>);
 
 #[derive(Default)]
 struct CredentialStoreInner {
-    /// The path of `config.json`.
     file: Option<PathBuf>,
     /// What it said when it was last read.
     stored: Mutex<Option<(FileStamp, Arc<ConfigResult>)>>,
@@ -175,13 +175,6 @@ impl CredentialStore {
         lock(&self.0.logins).insert(host_of(host).to_owned(), secret);
     }
 
-    /// Forgets the login and the cached answers for this host: the next lookup runs helpers again.
-    pub fn forget(&self, host: &str) {
-        let host = host_of(host);
-        lock(&self.0.logins).remove(host);
-        lock(&self.0.read).retain(|(at, _), _| at != host);
-    }
-
     /// Returns the credentials for all repositories of a registry's host (`ghcr.io`, `docker.io`, `10.77.0.1:5001`);
     /// `None` if there are none.
     ///
@@ -260,10 +253,6 @@ impl CredentialStore {
             Err(error) => entry().ok().flatten().map_or(Err(error), |secret| Ok(Some(secret))),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

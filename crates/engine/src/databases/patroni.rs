@@ -38,7 +38,6 @@ pub(crate) struct Patroni<'a> {
     pub job: JobName,
 }
 
-/// The result of a request for a switchover.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Switchover {
     /// Patroni's status; 0 if it was not asked, or did not answer.

@@ -20,7 +20,6 @@ use crate::credentials::Redacted;
 use pinnace_core::image::{Digest, ImageRef, Platform};
 use pinnace_core::sanitize::clean;
 
-/// The versions and the platform of an engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineVersion {
     /// The release version of the engine, such as `20.10.24`.
@@ -38,14 +37,11 @@ pub struct EngineVersion {
 pub struct Distribution {
     /// The digest of the reference: of its index if it has one, else of its manifest.
     pub digest: Digest,
-    /// The media type of the object with this digest.
-    pub media_type: String,
     /// The platforms, without attestations; `None` if the engine does not know them (a single OCI manifest).
     pub platforms: Option<Vec<Platform>>,
 }
 
 impl Docker {
-    /// Requests the engine's version.
     pub async fn version(&self) -> Result<EngineVersion, DockerError> {
         let what = "asking the engine for its version";
         let told = self
@@ -73,12 +69,9 @@ impl Docker {
     /// if the text is not a reference.
     pub async fn distribution(&self, reference: &str, auth: Option<&Redacted>) -> Result<Distribution, DockerError> {
         let what = format!("asking the registry about {}", clean(reference));
-        let parsed = ImageRef::parse(reference).map_err(|error| DockerError::Http {
-            what: what.clone(),
-            status: 400,
-            message: error.to_string(),
-        })?;
-        drop(parsed);
+        if let Err(error) = ImageRef::parse(reference) {
+            return Err(DockerError::Http { what, status: 400, message: error.to_string() });
+        }
         let what = &what;
         let _turn = self.http().long_turn(LongRequest::Slow).await;
         let told = self
@@ -98,7 +91,6 @@ impl Docker {
             .collect();
         Ok(Distribution {
             digest: digest.ok_or_else(|| DockerError::bad(what, "it has no digest"))?,
-            media_type: told.descriptor.media_type.map(|text| clean(&text)).unwrap_or_default(),
             platforms: Some(platforms).filter(|platforms| !platforms.is_empty()),
         })
     }
@@ -155,9 +147,8 @@ async fn limited<T>(
     call: impl Future<Output = Result<T, bollard::errors::Error>>,
 ) -> Result<T, DockerError> {
     use bollard::errors::Error;
-    let late = || DockerError::Timeout { what: what.to_owned(), after: limit.time };
     match timeout(limit.time, call).await {
-        Err(_) | Ok(Err(Error::RequestTimeoutError)) => Err(late()),
+        Err(_) | Ok(Err(Error::RequestTimeoutError)) => Err(DockerError::timeout(what, limit.time)),
         Ok(Err(Error::DockerResponseServerError { status_code, message })) => {
             Err(DockerError::http(what, status_code, message.as_bytes()))
         }

@@ -20,6 +20,7 @@ use super::http_client::{EngineCallLimits, HttpClient};
 use super::managers::{Manager, Managers};
 use crate::clock::Clock;
 use crate::http::HttpResponse;
+use pinnace_core::id::ServiceId;
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::world::CallHealth;
@@ -31,13 +32,10 @@ pub(crate) const WRITE: EngineCallLimits = EngineCallLimits::seconds(30);
 /// The limits of a registry lookup by the engine, which takes up to 40 s for a name that does not resolve.
 pub(crate) const LOOKUP: EngineCallLimits = EngineCallLimits::seconds(45);
 
-/// The answer to a ping.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ping {
     /// The highest API version of the engine.
     pub api: String,
-    /// The engine's role in a swarm (`active/manager`); sent from API 1.44 on.
-    pub swarm: Option<String>,
     /// The time by the engine's clock, in whole seconds.
     pub date: Option<Time>,
 }
@@ -95,12 +93,10 @@ impl Docker {
         Ok(Self { inner: Arc::new(DockerInner { endpoint, managers, read_only, clock, offset, calls, api }) })
     }
 
-    /// Returns the endpoint that this client connects to.
     pub fn endpoint(&self) -> &Endpoint {
         &self.inner.endpoint
     }
 
-    /// Returns whether writes are refused.
     pub fn is_read_only(&self) -> bool {
         self.inner.read_only
     }
@@ -194,10 +190,9 @@ impl Docker {
             return Err(DockerError::TooOld { address: manager.address.clone(), api });
         }
         let date = header("date").and_then(|date| DateTimeParser::new().parse_timestamp(date).ok());
-        Ok(Ping { api, swarm: header("swarm"), date: date.map(|at| Time(at.as_millisecond())) })
+        Ok(Ping { api, date: date.map(|at| Time(at.as_millisecond())) })
     }
 
-    /// Reads the info of one manager.
     async fn info_of(&self, manager: &Manager, api: &str) -> Result<serde_json::Value, DockerError> {
         let what = "reading the engine's info";
         let request = build(what, Method::GET, &format!("{}/v{api}/info", manager.base), Bytes::new(), &[])?;
@@ -313,9 +308,7 @@ impl Docker {
         body: Bytes,
         headers: &[(&'static str, String)],
     ) -> Result<Bytes, DockerError> {
-        if self.inner.read_only {
-            return Err(DockerError::ReadOnly { what: what.to_owned() });
-        }
+        self.may_write(what)?;
         let (method, body, used) = (&method, &body, self.inner.managers.in_use());
         let done = self.at_own_api(|api| async move { self.write_at(&api, what, method, path, body, headers).await });
         // It may have been carried out: whoever made it reads the object again, from another manager.
@@ -334,9 +327,7 @@ impl Docker {
         body: &Bytes,
         headers: &[(&'static str, String)],
     ) -> Result<Bytes, DockerError> {
-        if self.inner.read_only {
-            return Err(DockerError::ReadOnly { what: what.to_owned() });
-        }
+        self.may_write(what)?;
         let manager = self.inner.managers.current();
         let request = build(what, method.clone(), &format!("{}/v{api}{path}", manager.base), body.clone(), headers)?;
         let (http, named, sent) = (manager.http.clone(), what.to_owned(), self.inner.clock.now());
@@ -355,9 +346,7 @@ impl Docker {
         body: &serde_json::Value,
         limits: EngineCallLimits,
     ) -> Result<Bytes, DockerError> {
-        if self.inner.read_only {
-            return Err(DockerError::ReadOnly { what: what.to_owned() });
-        }
+        self.may_write(what)?;
         let url = format!("{}/v{}{path}", self.base(), self.api().await?);
         let request = build(what, Method::POST, &url, body.to_string().into(), &[])?;
         self.good(what, self.http().call(what, request, limits).await?)
@@ -366,6 +355,10 @@ impl Docker {
     /// Returns the time by the leader's clock, in seconds since the Unix epoch.
     pub(crate) fn engine_seconds(&self) -> i64 {
         self.inner.clock.now().0.saturating_add(self.clock_offset()) / 1000
+    }
+
+    fn may_write(&self, what: &str) -> Result<(), DockerError> {
+        if self.inner.read_only { Err(DockerError::ReadOnly { what: what.to_owned() }) } else { Ok(()) }
     }
 
     fn good(&self, what: &str, answer: HttpResponse) -> Result<Bytes, DockerError> {
@@ -381,7 +374,6 @@ fn is_version(api: &str) -> bool {
     !api.is_empty() && api.chars().all(|c| c.is_ascii_digit() || c == '.')
 }
 
-/// Returns whether an API version is older than another.
 fn is_older(api: &str, than: &str) -> bool {
     let numbers = |text: &str| text.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>();
     numbers(api) < numbers(than)
@@ -409,6 +401,10 @@ const KEEP: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_')
 /// Percent-encodes a text for one path segment or one query value.
 pub(super) fn encoded(text: &str) -> String {
     utf8_percent_encode(text, KEEP).to_string()
+}
+
+pub(super) fn strs(ids: &[ServiceId]) -> Vec<&str> {
+    ids.iter().map(ServiceId::as_str).collect()
 }
 
 /// Formats the `filters` query of a list call: the values of one key are alternatives, and all keys must match.

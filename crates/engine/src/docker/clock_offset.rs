@@ -6,8 +6,9 @@
 //! Any manager answers, and only its own clock is known at once. So its time counts until the leader's is known, from
 //! events: they have the time at which the leader wrote the object, and arrive a moment later.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
+use crate::lock;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::time::Time;
 
@@ -43,38 +44,32 @@ impl LearnedOffset {
 }
 
 impl ClockOffset {
-    fn with<T>(&self, work: impl FnOnce(&mut LearnedOffset) -> T) -> T {
-        work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
     /// Compares the time of the manager that answers with this machine's.
     pub(super) fn learn(&self, theirs: Time, ours: Time) {
-        self.with(|known| {
-            if !known.is_of_leader {
-                known.set(theirs.0 - ours.0);
-            }
-        });
+        let mut known = lock(&self.0);
+        if !known.is_of_leader {
+            known.set(theirs.0 - ours.0);
+        }
     }
 
     /// Compares the time at which the leader wrote an object with that at which its event arrived.
     pub(super) fn hear(&self, written: Time, arrived: Time) {
-        self.with(|known| {
-            let offset = written.0 - arrived.0;
-            match known.last {
-                Some((last, at)) if (offset - last).abs() < LEAST => {
-                    if arrived.0 - at.0 >= APART {
-                        known.is_of_leader = true;
-                        known.set(offset);
-                    }
+        let mut known = lock(&self.0);
+        let offset = written.0 - arrived.0;
+        match known.last {
+            Some((last, at)) if (offset - last).abs() < LEAST => {
+                if arrived.0 - at.0 >= APART {
+                    known.is_of_leader = true;
+                    known.set(offset);
                 }
-                _ => known.last = Some((offset, arrived)),
             }
-        });
+            _ => known.last = Some((offset, arrived)),
+        }
     }
 
     /// Returns the offset in milliseconds.
     pub(super) fn get(&self) -> i64 {
-        self.with(|known| known.offset)
+        lock(&self.0).offset
     }
 
     /// Converts a time of the leader's clock.

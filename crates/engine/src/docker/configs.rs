@@ -134,8 +134,7 @@ impl Docker {
             }
             if splitter.is_complete() { Ok(found) } else { Err(DockerError::bad(what, "it ends early")) }
         };
-        let late = || DockerError::Timeout { what: what.to_owned(), after: LIST };
-        tokio::time::timeout(LIST, whole).await.unwrap_or_else(|_| Err(late()))
+        tokio::time::timeout(LIST, whole).await.unwrap_or_else(|_| Err(DockerError::timeout(what, LIST)))
     }
 
     /// Reads the config with this id or exact name.

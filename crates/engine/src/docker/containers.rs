@@ -10,7 +10,7 @@ use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::sanitize::clean;
 use serde_json::{Value, json};
 
-use super::client::{encoded, filters};
+use super::client::{encoded, filters, strs};
 use super::http_client::EngineCallLimits;
 use super::{Docker, DockerError, LogRange, LogTarget};
 
@@ -137,10 +137,7 @@ impl Docker {
     /// Lists the containers of these services that start or run.
     pub(crate) async fn containers(&self, services: &[ServiceId]) -> Result<Vec<Container>, DockerError> {
         let read = |ids: Vec<ServiceId>| async move {
-            let query = filters(&[
-                ("desired-state", &["running"]),
-                ("service", &ids.iter().map(ServiceId::as_str).collect::<Vec<_>>()),
-            ]);
+            let query = filters(&[("desired-state", &["running"]), ("service", &strs(&ids))]);
             let tasks: Value = self.get("reading the tasks", &format!("/tasks?{query}")).await?;
             Ok::<Vec<_>, DockerError>(entries(&tasks).iter().filter_map(Container::read).collect())
         };
@@ -176,10 +173,11 @@ impl Docker {
     pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
         let (docker, beside) = (self.clone(), beside.clone());
         let running = tokio::spawn(async move {
-            let late = || DockerError::Timeout { what: "running a job".to_owned(), after: PATIENCE };
             let output = tokio::time::timeout(PATIENCE, docker.follow_job(&beside, &job)).await;
             let removed = docker.remove_job(&job.name).await;
-            output.unwrap_or_else(|_| Err(late())).and_then(|output| removed.map(|()| output))
+            output
+                .unwrap_or_else(|_| Err(DockerError::timeout("running a job", PATIENCE)))
+                .and_then(|output| removed.map(|()| output))
         });
         running.await.map_err(|error| DockerError::bad("running a job", error))?
     }

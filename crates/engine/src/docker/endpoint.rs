@@ -19,13 +19,9 @@ const DEFAULT: &str = "unix:///var/run/docker.sock";
 /// The flags, environment variables and paths that select an engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EndpointInputs {
-    /// The address given with `--host`.
     pub host_flag: Option<String>,
-    /// The context's name given with `--context`.
     pub context_flag: Option<String>,
-    /// The address in `DOCKER_HOST`.
     pub docker_host: Option<String>,
-    /// The context's name in `DOCKER_CONTEXT`.
     pub docker_context: Option<String>,
     /// The value of `DOCKER_TLS_VERIFY`: anything but empty requests TLS.
     pub tls_verify: Option<String>,
@@ -107,19 +103,16 @@ impl EndpointInputs {
     }
 }
 
-/// The name and address of one engine.
 #[derive(Clone, Debug)]
 pub struct Endpoint {
     /// The name of the context, or the address if no context was used.
     pub name: String,
-    /// The address that the engine listens on.
     pub host: EngineAddress,
 }
 
 /// The transport to an engine: a socket, TCP, TLS or SSH, or a pipe within the process.
 #[derive(Clone)]
 pub enum EngineAddress {
-    /// A unix socket.
     Unix(PathBuf),
     /// TCP to `host:port`, unencrypted.
     Tcp(String),
@@ -269,10 +262,10 @@ fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, 
                 Some(_) => authority.to_string(),
                 None => format!("{authority}:{port}"),
             };
-            Ok(tls.map_or_else(
-                || EngineAddress::Tcp(authority.clone()),
-                |tls| EngineAddress::Tls(authority.clone(), tls),
-            ))
+            Ok(match tls {
+                Some(tls) => EngineAddress::Tls(authority, tls),
+                None => EngineAddress::Tcp(authority),
+            })
         }
         "ssh" => {
             let target = SshTarget::parse(rest).ok_or_else(|| {

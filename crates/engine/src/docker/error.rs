@@ -10,62 +10,28 @@ use pinnace_core::sanitize::clean;
 pub(super) const OLDEST_API: &str = "1.41";
 
 /// A failed call. Its text says what failed and about what; [`DockerError::hint`] says what to do next.
+///
+/// `what` is the attempted action. The texts that come from an answer or a connection are cleaned.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DockerError {
     /// The endpoint cannot be determined: flags, environment or context are wrong.
     #[error("{why}")]
-    Endpoint {
-        /// The problem.
-        why: String,
-        /// The advice for the operator.
-        hint: String,
-    },
+    Endpoint { why: String, hint: String },
     /// The endpoint cannot be reached.
     #[error("{what}: {address} cannot be reached: {why}")]
-    Unreachable {
-        /// The attempted action.
-        what: String,
-        address: String,
-        /// The kind of the I/O error.
-        kind: io::ErrorKind,
-        /// The cause, in the operating system's words.
-        why: String,
-    },
+    Unreachable { what: String, address: String, kind: io::ErrorKind, why: String },
     /// The connection ended during a call. A write may have been carried out.
     #[error("{what}: the connection to {address} broke: {why}")]
-    Broken {
-        /// The attempted action.
-        what: String,
-        address: String,
-        /// The cause, cleaned.
-        why: String,
-    },
+    Broken { what: String, address: String, why: String },
     /// No complete answer arrived within the limit. A write may have been carried out, or may still be.
     #[error("{what}: no answer within {} s", after.as_secs())]
-    Timeout {
-        /// The attempted action.
-        what: String,
-        /// The time limit of the call.
-        after: Duration,
-    },
+    Timeout { what: String, after: Duration },
     /// The engine answered with an error status.
     #[error("{what}: {message}")]
-    Http {
-        /// The attempted action.
-        what: String,
-        /// The HTTP status.
-        status: u16,
-        /// The engine's message, cleaned.
-        message: String,
-    },
+    Http { what: String, status: u16, message: String },
     /// The answer cannot be parsed.
     #[error("{what}: the answer cannot be read: {why}")]
-    BadAnswer {
-        /// The attempted action.
-        what: String,
-        /// The parse error, cleaned.
-        why: String,
-    },
+    BadAnswer { what: String, why: String },
     /// Something else than a Docker Engine answers at the address.
     #[error("what answers at {address} is not a Docker Engine")]
     NotAnEngine { address: String },
@@ -81,7 +47,6 @@ pub enum DockerError {
     JournalEntry {
         /// The entry, with the name of its config.
         what: String,
-        /// The cause, cleaned.
         why: String,
     },
     /// A file or folder on this machine could not be used.
@@ -89,20 +54,20 @@ pub enum DockerError {
     Disk {
         /// The attempted action, with the path.
         what: String,
-        /// The operating system's error.
         why: String,
     },
     /// Writes are disabled (`--read-only`); nothing was sent.
     #[error("{what}: pinnace is read-only here")]
-    ReadOnly {
-        /// The attempted action.
-        what: String,
-    },
+    ReadOnly { what: String },
 }
 
 impl DockerError {
     pub(super) fn endpoint(why: impl Into<String>, hint: &str) -> Self {
         Self::Endpoint { why: why.into(), hint: hint.to_owned() }
+    }
+
+    pub(super) fn timeout(what: &str, after: Duration) -> Self {
+        Self::Timeout { what: what.to_owned(), after }
     }
 
     /// Builds the fault of an error status: the engine's JSON `message`, else the body as plain text.
@@ -114,9 +79,7 @@ impl DockerError {
         let message = match serde_json::from_slice::<ErrorJson>(body) {
             Ok(told) => clean(&told.message),
             // Any other JSON may be a regular answer under an error status: it may hold specs, and so passwords.
-            Err(_) if body.trim_ascii_start().starts_with(b"{") || body.trim_ascii_start().starts_with(b"[") => {
-                String::new()
-            }
+            Err(_) if matches!(body.trim_ascii_start(), [b'{' | b'[', ..]) => String::new(),
             // A proxy before the engine answers with a page for browsers.
             Err(_) if body.trim_ascii_start().starts_with(b"<") => String::new(),
             Err(_) => clean(&String::from_utf8_lossy(&body[..body.len().min(400)])),
@@ -147,7 +110,6 @@ impl DockerError {
         self.status() == Some(403) && (!of_registry || self.says("denied by plugin"))
     }
 
-    /// Builds the fault of an answer that cannot be parsed.
     pub fn bad(what: &str, why: impl std::fmt::Display) -> Self {
         Self::BadAnswer { what: what.to_owned(), why: clean(&why.to_string()) }
     }
@@ -161,9 +123,10 @@ impl DockerError {
     }
 
     /// Returns what is wrong with a certificate, if that is why the connection failed.
-    fn certificate_problem(&self) -> Option<(&String, CertificateProblem)> {
+    fn certificate_problem(&self) -> Option<CertificateProblem<'_>> {
         let (Self::Unreachable { address, why, .. } | Self::Broken { address, why, .. }) = self else { return None };
-        CertificateProblem::of(why).map(|problem| (address, problem))
+        let &(_, statement, hint) = PROBLEMS.iter().find(|(text, ..)| why.contains(text))?;
+        Some(CertificateProblem { address, statement, hint })
     }
 
     fn says(&self, text: &str) -> bool {
@@ -180,12 +143,10 @@ impl DockerError {
         self.says("update out of sequence")
     }
 
-    /// Returns whether the requested object does not exist.
     pub fn is_not_found(&self) -> bool {
         self.status() == Some(404) && !self.is_no_leader()
     }
 
-    /// Returns whether the name is taken.
     pub fn is_name_conflict(&self) -> bool {
         self.status() == Some(409)
     }
@@ -195,12 +156,10 @@ impl DockerError {
         self.says("This node is not a swarm manager") && !self.is_not_in_swarm()
     }
 
-    /// Returns whether the engine is not part of a swarm.
     pub(crate) fn is_not_in_swarm(&self) -> bool {
         self.says("\"docker swarm init\"") || self.says("node is not part of a swarm")
     }
 
-    /// Returns whether the swarm is locked.
     pub(crate) fn is_locked(&self) -> bool {
         self.says("Swarm is encrypted and needs to be unlocked")
     }
@@ -243,8 +202,8 @@ impl DockerError {
 
     /// Describes the problem: known states of an engine in our words, anything else as the fault's text.
     pub fn why(&self) -> String {
-        if let Some((address, problem)) = self.certificate_problem() {
-            return format!("{address} cannot be used: {}", problem.statement);
+        if let Some(CertificateProblem { address, statement, .. }) = self.certificate_problem() {
+            return format!("{address} cannot be used: {statement}");
         }
         let why = if self.is_not_manager() {
             "this engine is a worker of its swarm; only managers can show and change it"
@@ -273,7 +232,7 @@ impl DockerError {
     pub fn hint(&self) -> String {
         let hint = match self {
             Self::Endpoint { hint, .. } => hint,
-            _ if let Some((_, problem)) = self.certificate_problem() => problem.hint,
+            _ if let Some(problem) = self.certificate_problem() => problem.hint,
             Self::Unreachable { why, address, .. } | Self::Broken { why, address, .. }
                 if let Some(hint) = ssh_hint(why, address) =>
             {
@@ -327,13 +286,11 @@ impl DockerError {
 
 // Certificates that engine or client refuse: the problem in few words, and the advice.
 
-/// A refused certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct CertificateProblem {
+struct CertificateProblem<'a> {
+    address: &'a str,
     /// What is wrong with whose certificate.
-    pub(super) statement: &'static str,
-    /// The advice for the operator, as one sentence.
-    pub(super) hint: &'static str,
+    statement: &'static str,
+    hint: &'static str,
 }
 
 const RENEW: &str = "renew the certificate on the engine's host, or correct this machine's clock if it is wrong";
@@ -364,14 +321,6 @@ const PROBLEMS: [(&str, &str, &str); 8] = [
     ("fatal alert: CertificateRequired", "the engine demands a client certificate", REPLACE),
     ("fatal alert: BadCertificate", "the engine refuses this client's certificate, or misses one", REPLACE),
 ];
-
-impl CertificateProblem {
-    /// Finds the problem in the cause of a failed connection; `None` if that is not a certificate.
-    pub(super) fn of(why: &str) -> Option<Self> {
-        let known = PROBLEMS.iter().find(|(text, ..)| why.contains(text));
-        known.map(|&(_, statement, hint)| Self { statement, hint })
-    }
-}
 
 // Engines that cannot be reached: the cause in few words, and the advice.
 

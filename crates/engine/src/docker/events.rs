@@ -24,7 +24,6 @@ pub struct Event {
     pub kind: String,
     /// The action: `create`, `update` or `remove`.
     pub action: String,
-    /// The id of the object.
     pub id: String,
     /// The name of the object; empty where the engine does not send one.
     pub name: String,
@@ -34,7 +33,6 @@ pub struct Event {
     pub time_nano: i64,
 }
 
-/// An open event stream.
 #[derive(Debug)]
 pub struct EventStream {
     body: Incoming,
@@ -137,9 +135,8 @@ impl Docker {
             let turn = self.http().long_turn(LongRequest::Following).await;
             Ok((self.get_stream(what, &path).await?, turn))
         };
-        let (body, turn) = timeout(READ.time, open)
-            .await
-            .unwrap_or_else(|_| Err(DockerError::Timeout { what: what.to_owned(), after: READ.time }))?;
+        let (body, turn) =
+            timeout(READ.time, open).await.unwrap_or_else(|_| Err(DockerError::timeout(what, READ.time)))?;
         Ok(EventStream { body, left: BytesMut::new(), address: self.address(), _turn: turn })
     }
 }

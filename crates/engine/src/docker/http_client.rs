@@ -45,7 +45,6 @@ impl EngineCallLimits {
     }
 }
 
-/// A pooled HTTP client.
 #[derive(Clone, Debug)]
 pub struct HttpClient {
     client: PooledClient,
@@ -81,7 +80,7 @@ pub(crate) type LongTurn = Option<OwnedSemaphorePermit>;
 impl HttpClient {
     /// Creates a client over a connector. `address` names the other side in faults, where it is always the same
     /// host.
-    pub fn new(connector: Connector, address: Option<String>) -> Self {
+    pub fn new(connector: Connector, address: Option<String>, headers: http::HeaderMap) -> Self {
         let turns = matches!(connector, Connector::Ssh(_)).then(|| {
             Arc::new(RequestTurns {
                 calls: Semaphore::new(SSH_CALLS),
@@ -93,11 +92,7 @@ impl HttpClient {
             let connector = connector.clone();
             async move { Ok(connector.connect(&uri).await?) }.boxed()
         };
-        Self { client: pool(connect, IDLE), address, turns, headers: http::HeaderMap::new() }
-    }
-
-    pub(super) fn with_headers(self, headers: http::HeaderMap) -> Self {
-        Self { headers, ..self }
+        Self { client: pool(connect, IDLE), address, turns, headers }
     }
 
     /// Waits until a long request may be sent.
@@ -132,7 +127,7 @@ impl HttpClient {
             let body = read_body(what, &address, body, limit.bytes).await?;
             Ok(HttpResponse { status: head.status, headers: head.headers, body })
         };
-        timeout(limit.time, whole).await.unwrap_or_else(|_| Err(late(what, limit.time)))
+        timeout(limit.time, whole).await.unwrap_or_else(|_| Err(DockerError::timeout(what, limit.time)))
     }
 
     /// Sends a request and reads the head of the answer within `time`; the body is a stream without a limit.
@@ -148,7 +143,7 @@ impl HttpClient {
         let address = self.address(&request);
         match timeout(time, self.send(request)).await {
             Ok(answer) => answer.map_err(|error| failed(what, &address, &error)),
-            Err(_) => Err(late(what, time)),
+            Err(_) => Err(DockerError::timeout(what, time)),
         }
     }
 
@@ -205,10 +200,6 @@ pub(crate) async fn read_body(
         }
     }
     Ok(all.freeze())
-}
-
-fn late(what: &str, after: Duration) -> DockerError {
-    DockerError::Timeout { what: what.to_owned(), after }
 }
 
 /// Converts a client error: `Unreachable` if the connection could not be made, `Broken` if it ended later.

@@ -8,7 +8,6 @@
 //! 28.5, with the drivers `json-file` and `local`).
 
 use std::collections::VecDeque;
-use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::time::Duration;
 
 use bytes::{Buf as _, Bytes, BytesMut};
@@ -18,6 +17,7 @@ use tokio::time::timeout;
 
 use super::client::{Docker, encoded};
 use super::error::DockerError;
+use super::hash_of;
 use super::http_client::{LongRequest, LongTurn};
 use pinnace_core::id::NodeId;
 use pinnace_core::logs::LogOrigin;
@@ -35,7 +35,6 @@ const TASK: &str = "com.docker.swarm.task.id=";
 /// The silence after which a piece in the log of a terminal counts as complete.
 const PAUSE: Duration = Duration::from_secs(2);
 
-/// The service or task whose log is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogTarget<'a> {
     /// All tasks of a service, by service id; the lines of different tasks are not in order.
@@ -44,7 +43,6 @@ pub enum LogTarget<'a> {
     Task(&'a str),
 }
 
-/// The lines to read of a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogRange {
     /// The most existing lines of each task, the newest ones; `None` for all.
@@ -75,7 +73,6 @@ pub struct LogPiece {
     pub hash: u64,
 }
 
-/// An open log stream.
 #[derive(Debug)]
 pub struct LogStream {
     body: Incoming,
@@ -232,12 +229,6 @@ fn parse_time(word: &[u8]) -> Option<Time> {
 
 fn parse_details(word: &[u8]) -> Option<&str> {
     str::from_utf8(word).ok().filter(|details| details.contains(TASK))
-}
-
-fn hash_of(value: impl Hash) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    value.hash(&mut hasher);
-    hasher.finish()
 }
 
 /// Parses `TIME KEY=VALUE,… TEXT`; a missing time or missing details are accepted.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
@@ -15,6 +15,7 @@ use tokio::time::sleep;
 use super::endpoint::EngineAddress;
 use super::error::DockerError;
 use super::http_client::HttpClient;
+use crate::lock;
 use pinnace_core::sanitize::clean;
 
 /// The time that a manager has to answer before the next one is asked as well.
@@ -45,11 +46,7 @@ impl Managers {
         let manager = |host: &&EngineAddress| {
             let (connector, base) = host.connector()?;
             let address = host.address();
-            Ok(Manager {
-                http: HttpClient::new(connector, Some(address.clone())).with_headers(headers.clone()),
-                base,
-                address,
-            })
+            Ok(Manager { http: HttpClient::new(connector, Some(address.clone()), headers.clone()), base, address })
         };
         let all = addresses.iter().map(manager).collect::<Result<_, DockerError>>()?;
         Ok(Self { all, current: AtomicUsize::new(0), swarm: OnceLock::new(), refused_swarms: Mutex::default() })
@@ -60,7 +57,6 @@ impl Managers {
         self.current.load(Ordering::Relaxed)
     }
 
-    /// Returns the manager in use.
     pub(super) fn current(&self) -> &Manager {
         &self.all[self.in_use()]
     }
@@ -151,7 +147,7 @@ impl Managers {
         if *expected == swarm {
             return Ok(());
         }
-        self.refused_swarms.lock().unwrap_or_else(PoisonError::into_inner).insert(swarm.clone());
+        lock(&self.refused_swarms).insert(swarm.clone());
         Err(DockerError::Endpoint {
             why: format!("{} belongs to another swarm than this cluster: {swarm}, not {expected}", manager.address),
             hint: "check `host` and `swarm` in the configuration; if the swarm was created again, restart pinnace"

@@ -41,8 +41,7 @@ mod tls;
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
 pub(crate) use containers::{Container, Job};
-pub use endpoint::ContextList;
-pub use endpoint::{Endpoint, EndpointInputs, EngineAddress, SshEngine};
+pub use endpoint::{ContextList, Endpoint, EndpointInputs, EngineAddress, SshEngine};
 pub use error::DockerError;
 pub(crate) use events::{Event, EventStream};
 pub(crate) use logs::{LogPiece, LogStream};
@@ -56,6 +55,12 @@ pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};
 pub use service_update::{ServiceRevision, SpecEditState, UpdateCredentials};
 pub(crate) use tls::CertificatePaths;
+
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
+
+fn hash_of(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one(value)
+}
 
 #[cfg(test)]
 mod tests {

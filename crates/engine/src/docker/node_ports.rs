@@ -40,7 +40,7 @@ impl Docker {
             (_, Some(tls)) => Connector::Net { tls: Some(Arc::new(tls.load()?)), limit: None },
             (_, None) => Connector::Net { tls: None, limit: None },
         };
-        Ok(PortClient(HttpClient::new(connector, None)))
+        Ok(PortClient(HttpClient::new(connector, None, http::HeaderMap::new())))
     }
 }
 

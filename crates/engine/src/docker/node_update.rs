@@ -24,7 +24,6 @@ use pinnace_core::swarm::{Node, WHOLE_NODE};
 /// A node at one version, read for an update, with its raw spec. The raw spec does not leave this module.
 #[derive(Clone)]
 pub struct NodeRevision {
-    /// The parsed node.
     pub node: Node,
     /// The version index that a post uses.
     pub(crate) index: u64,

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use serde_json::value::RawValue;
 use serde_json::{Value, from_slice};
 
-use super::client::{Docker, encoded, filters};
+use super::client::{Docker, encoded, filters, strs};
 use super::error::DockerError;
 use super::json_decoder;
 use super::json_decoder::TaskDecoder;
@@ -14,7 +14,6 @@ use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
 use pinnace_core::world::{EngineInfo, Observation};
 
-/// The tasks to list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskFilter<'a> {
     /// All tasks whose desired state is running.
@@ -35,7 +34,6 @@ pub struct SystemInfo {
     pub engine: EngineInfo,
     /// The state of the engine in the swarm: `active`, `inactive`, `pending`, `locked` or `error`.
     pub state: String,
-    /// Set when the engine is a manager.
     pub is_manager: bool,
     /// The engine's error about the swarm; empty if there is none.
     pub error: String,
@@ -101,6 +99,11 @@ impl Docker {
         Ok(self.list_tasks(which).await?.items)
     }
 
+    /// Lists all stored tasks of a service.
+    pub(crate) async fn tasks_of(&self, service: &ServiceId) -> Result<Vec<Task>, DockerError> {
+        self.tasks(TaskFilter::History(std::slice::from_ref(service))).await
+    }
+
     /// Lists tasks, and counts those that cannot be understood.
     pub(crate) async fn list_tasks(&self, which: TaskFilter<'_>) -> Result<ApiListing<Task>, DockerError> {
         let what = "reading the tasks";
@@ -135,10 +138,9 @@ impl Docker {
 
     /// Takes the ids of the other swarms that [`Docker::ping`] has refused since the last call.
     pub(crate) fn take_refused_swarms(&self) -> std::collections::BTreeSet<String> {
-        std::mem::take(&mut self.managers().refused_swarms.lock().unwrap_or_else(std::sync::PoisonError::into_inner))
+        std::mem::take(&mut crate::lock(&self.managers().refused_swarms))
     }
 
-    /// Reads the engine's info.
     pub async fn info(&self) -> Result<SystemInfo, DockerError> {
         let value: Value = self.get("reading the engine's info", "/info").await?;
         Ok(read_info(&value, self.api().await?))
@@ -146,12 +148,8 @@ impl Docker {
 
     /// Reads the name of a network, by its id; a network that no longer exists has none.
     pub(crate) async fn observe_network(&self, id: &str) -> Result<Observation, DockerError> {
-        let what = "reading a network";
-        let name = match self.get_bytes(what, &format!("/networks/{}", encoded(id))).await {
-            Ok(body) => {
-                let network: Value = from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
-                Some(json_decoder::text(&network, "/Name")).filter(|name| !name.is_empty())
-            }
+        let name = match self.get::<Value>("reading a network", &format!("/networks/{}", encoded(id))).await {
+            Ok(network) => Some(json_decoder::text(&network, "/Name")).filter(|name| !name.is_empty()),
             Err(error) if error.is_not_found() => None,
             Err(error) => return Err(error),
         };
@@ -189,10 +187,6 @@ pub(super) fn read_info(value: &Value, api: String) -> SystemInfo {
     }
 }
 
-pub(super) fn strs(ids: &[ServiceId]) -> Vec<&str> {
-    ids.iter().map(ServiceId::as_str).collect()
-}
-
 /// Reads a list entry by entry, so that an unreadable entry does not affect the others; `null` is an empty list.
 pub(super) fn listing<T>(
     what: &str,
@@ -207,7 +201,6 @@ pub(super) fn entries<'a>(what: &str, body: &'a [u8]) -> Result<Vec<&'a RawValue
     Ok(entries.unwrap_or_default())
 }
 
-/// Reads the entries that can be read.
 pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) -> Option<T>) -> ApiListing<T> {
     let all = entries.len();
     let items: Vec<T> = entries.into_iter().filter_map(read).collect();

@@ -52,7 +52,7 @@ impl ServiceRevision {
         let number = |value: &Option<Value>| value.as_ref().and_then(Value::as_u64).unwrap_or(0);
         let is_at = |direction| {
             let end = restore.toward(direction);
-            let platforms = spec_fields::at(&self.spec, &format!("{PLACEMENT}/Platforms"));
+            let platforms = self.spec.pointer(&format!("{PLACEMENT}/Platforms"));
             places.image == step.toward(direction)
                 && (platforms, number(&places.force.value)) == (end.platforms.as_ref(), number(&end.force))
                 && has_parts(&content, &end.copy)

@@ -1,15 +1,15 @@
 //! Lists of services. They are read again and again, but an entry whose text is the same as before is not decoded again.
 
 use std::collections::{BTreeSet, HashMap};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use serde_json::value::RawValue;
 
-use super::client::filters;
-use super::read::{entries, listing, readable, strs};
-use super::{ApiListing, Docker, DockerError, json_decoder};
+use super::client::{filters, strs};
+use super::read::{entries, listing, readable};
+use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
+use crate::lock;
 use pinnace_core::id::ServiceId;
 use pinnace_core::swarm::Service;
 
@@ -31,23 +31,19 @@ pub(crate) struct ServiceList {
 }
 
 impl KnownServices {
-    fn lock(&self) -> MutexGuard<'_, HashMap<u64, ServiceId>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Makes the next list return all services again.
     pub(crate) fn clear(&self) {
-        self.lock().clear();
+        lock(&self.0).clear();
     }
 
     /// Forgets all other services: one that is missing in a list must be read when it is back.
     pub(crate) fn keep_only(&self, ids: &BTreeSet<ServiceId>) {
-        self.lock().retain(|_, id| ids.contains(id));
+        lock(&self.0).retain(|_, id| ids.contains(id));
     }
 
     /// Forgets services that were removed.
     pub(crate) fn forget(&self, ids: &[ServiceId]) {
-        self.lock().retain(|_, id| !ids.contains(id));
+        lock(&self.0).retain(|_, id| !ids.contains(id));
     }
 }
 
@@ -87,14 +83,10 @@ impl Docker {
         let body = self.get_services(ids).await?;
         // The times of a service are on this machine's clock.
         let offset = self.clock_offset();
-        let hash_of = |raw: &RawValue| {
-            let mut hasher = DefaultHasher::new();
-            (raw.get(), offset).hash(&mut hasher);
-            hasher.finish()
-        };
-        let mut known = known.lock();
+        let mut known = lock(&known.0);
         let (mut ids, mut fresh) = (BTreeSet::new(), HashMap::new());
-        let mut entries: Vec<_> = entries(SERVICES, &body)?.into_iter().map(|raw| (hash_of(raw), raw)).collect();
+        let mut entries: Vec<_> =
+            entries(SERVICES, &body)?.into_iter().map(|raw| (hash_of((raw.get(), offset)), raw)).collect();
         entries.retain(|(hash, _)| known.get(hash).is_none_or(|id| !ids.insert(id.clone())));
         let read = in_halves(&entries, |(_, raw)| self.read_service(raw));
         for ((hash, _), service) in entries.iter().zip(&read) {

@@ -40,7 +40,7 @@ pub enum SpecEditState {
 impl SpecEditState {
     /// Returns the state of a spec with regard to edits. Edits whose two ends are equal count as [`SpecEditState::After`].
     pub(super) fn of(spec: &Value, edits: &[SpecEdit]) -> Self {
-        let has = |edit: &SpecEdit, direction| spec_fields::at(spec, &edit.path) == splice::ends(edit, direction).1;
+        let has = |edit: &SpecEdit, direction| spec.pointer(&edit.path) == splice::ends(edit, direction).1;
         let is_after = |edit: &SpecEdit| has(edit, Direction::Forward);
         let is_before = |edit: &SpecEdit| has(edit, Direction::Back) || (edit.kept && is_after(edit));
         match (edits.iter().all(is_after), edits.iter().all(is_before)) {
@@ -100,7 +100,6 @@ impl ServiceRevision {
     }
 }
 
-/// The registry credentials for a post.
 #[derive(Clone, Debug)]
 pub enum UpdateCredentials {
     /// Keep the credentials stored with the present spec.

@@ -236,18 +236,13 @@ pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a>
     entries
 }
 
-/// Returns the value at a path; `None` if a parent is absent or null.
-pub(super) fn at<'a>(spec: &'a Value, path: &str) -> Option<&'a Value> {
-    spec.pointer(path)
-}
-
 /// Returns the rest hash of the spec before these edits, whether or not they have been applied to it.
 pub(super) fn rest_before(spec: &Value, edits: &[SpecEdit]) -> UntouchedHash {
     let mut spec = spec.clone();
     for edit in edits {
         let Some((parent, key)) = edit.path.rsplit_once('/') else { continue };
         let Some(Value::Object(parent)) = spec.pointer_mut(parent) else { continue };
-        let key = key.replace("~1", "/").replace("~0", "~");
+        let key = super::splice::unescaped(key);
         match &edit.before {
             Some(before) => parent.insert(key, before.clone()),
             None => parent.remove(&key),
@@ -379,7 +374,7 @@ mod tests {
             let there = splice(&raw, &edits, Direction::Forward).unwrap();
             let value: Value = serde_json::from_str(&there).unwrap();
             for edit in &edits {
-                assert_eq!(at(&value, &edit.path), edit.after.as_ref(), "{file}");
+                assert_eq!(value.pointer(&edit.path), edit.after.as_ref(), "{file}");
             }
             let back = splice(&there, &edits, Direction::Back).unwrap();
             assert_eq!(serde_json::from_str::<Value>(&back).unwrap(), spec, "{file}");

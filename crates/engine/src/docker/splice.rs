@@ -8,7 +8,6 @@ use serde_json::value::RawValue;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
 
-/// The reason why an edit was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum SpliceError {
     /// The text is not a JSON object.
@@ -108,7 +107,7 @@ fn descend<'a>(text: &'a str, parent: &str, path: &str) -> Result<(usize, Object
     Ok((start, members))
 }
 
-fn unescaped(segment: &str) -> String {
+pub(super) fn unescaped(segment: &str) -> String {
     segment.replace("~1", "/").replace("~0", "~")
 }
 

@@ -8,14 +8,11 @@ use rustls::ClientConfig;
 use super::DockerError;
 use crate::http::{Trust, client_config, read_certificates, read_identity};
 
-/// The files with the certificates for a connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CertificatePaths {
     /// The authority that signed the engine's certificate; the system's roots if `None`.
     pub ca: Option<PathBuf>,
-    /// The client certificate.
     pub cert: Option<PathBuf>,
-    /// The private key of the client certificate.
     pub key: Option<PathBuf>,
     /// Set when the engine's certificate is not verified (`SkipTLSVerify` of a context).
     pub skip_verify: bool,
@@ -50,10 +47,7 @@ impl CertificatePaths {
 }
 
 fn endpoint(why: String) -> DockerError {
-    DockerError::Endpoint {
-        why,
-        hint: "check DOCKER_CERT_PATH, or the context's certificates: docker context inspect".to_owned(),
-    }
+    DockerError::endpoint(why, "check DOCKER_CERT_PATH, or the context's certificates: docker context inspect")
 }
 
 #[cfg(test)]

@@ -69,7 +69,7 @@ impl ChangeRun {
     pub(super) fn stop_for(&mut self, at: usize, text: &str) {
         self.answered.push(text.to_owned());
         self.sum = clean(&format!("{WAITS}{text}"));
-        self.emit(ChangeEventKind::Noted { unit: at, text: text.to_owned() });
+        self.note(at, text.to_owned());
         self.trouble(text);
         self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Stop });
     }

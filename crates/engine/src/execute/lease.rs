@@ -14,7 +14,6 @@ use crate::docker::DockerError;
 use crate::journal::Journal;
 use pinnace_core::journal::{ChangeSlot, SlotContent};
 
-/// The interval between heartbeats.
 const HEARTBEAT: Duration = Duration::from_secs(3);
 /// The age of the last successful write, counted from its sending, above which an owner sends a heartbeat before it
 /// posts.
@@ -26,7 +25,6 @@ const RETRY: Duration = Duration::from_millis(300);
 /// The time after which a write is given up.
 const GIVE_UP: Duration = Duration::from_secs(120);
 
-/// The reason why the lease is lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseLost {
     /// Another owner has the lease, or the slot is gone; the text says which.
@@ -117,14 +115,10 @@ struct SlotWriterTask {
 impl SlotWriterTask {
     async fn run(mut self, mut inbox: mpsc::Receiver<SlotWrite>) {
         loop {
-            let job = match tokio::time::timeout(HEARTBEAT, inbox.recv()).await {
+            let (edit, done) = match tokio::time::timeout(HEARTBEAT, inbox.recv()).await {
                 Ok(None) => return,
-                Ok(Some(job)) => Some(job),
-                Err(_) => None,
-            };
-            let (edit, done) = match job {
-                Some(job) => (job.edit, Some(job.done)),
-                None => (Box::new(|_: &mut SlotContent| ()) as SlotEdit, None),
+                Ok(Some(job)) => (job.edit, Some(job.done)),
+                Err(_) => (Box::new(|_: &mut SlotContent| ()) as SlotEdit, None),
             };
             let mut labels = self.slot.labels.clone();
             edit(&mut labels);

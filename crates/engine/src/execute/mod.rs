@@ -26,7 +26,6 @@ use pinnace_core::journal::ChangeSlot;
 use pinnace_core::settings::Settings;
 use pinnace_core::world::CutOff;
 
-/// The options for the execution of a change.
 #[derive(Clone, Debug)]
 pub struct ExecuteOptions {
     /// The reaction to a failed step, the pauses between steps, and whether questions can be asked.
@@ -37,7 +36,6 @@ pub struct ExecuteOptions {
     pub stuck: Duration,
     /// The image of the job that asks a probe.
     pub probe_image: String,
-    /// The operator's name.
     pub by: String,
 }
 
@@ -97,54 +95,30 @@ pub struct ChangeChannels {
 pub enum StartRefusal {
     /// The state that the plan was made from has changed.
     #[error("the plan is stale: {moved}")]
-    Stale {
-        /// The difference that was found.
-        moved: String,
-    },
+    Stale { moved: String },
     /// The group has an unfinished change.
     #[error("change {change} by {by} is not finished")]
-    GroupBusy {
-        /// The id of the change, for `pinnace resume`.
-        change: ChangeId,
-        /// The operator of the change.
-        by: String,
-    },
-    /// The change could not be journaled.
+    GroupBusy { change: ChangeId, by: String },
     #[error("not started, because it could not be journaled: {why}")]
-    NotJournaled {
-        /// The cause.
-        why: String,
-    },
+    NotJournaled { why: String },
     /// The swarm refused the record, which is written first.
     #[error("not started, because no write was answered: {}", .0.why())]
     JournalRefused(DockerError),
     /// The change was claimed, but another operator took it over before its first step.
     #[error("{by} took the change over before its first step")]
-    Lost {
-        /// The operator who took it over.
-        by: String,
-    },
+    Lost { by: String },
     /// The group's newest change was made by a newer version of pinnace.
     #[error("a newer pinnace made change {change} of the group")]
-    Newer {
-        /// The id of the change, for `pinnace resume`.
-        change: ChangeId,
-    },
+    Newer { change: ChangeId },
     /// An entry of the journal that is no change has the number that the change needs.
     #[error("not started: config {config} has the next number of the group, and is no change that can be read")]
-    NumberBlocked {
-        /// The name of the config.
-        config: String,
-    },
+    NumberBlocked { config: String },
     /// The record of an unfinished change is that of another change.
     #[error("change {change} cannot be resumed: its record is that of another change")]
     Misplaced { change: ChangeId },
     /// The claim may or may not have succeeded.
     #[error("not started: {why}; the claim may still appear in the history; no service was changed")]
-    Unknown {
-        /// The cause.
-        why: String,
-    },
+    Unknown { why: String },
     /// The leader does not reach a majority of the managers.
     #[error("not started: {}", .0.describe())]
     CutOff(CutOff),
@@ -154,7 +128,6 @@ pub enum StartRefusal {
 }
 
 impl StartRefusal {
-    /// Returns the advice for the operator.
     pub fn hint(&self) -> String {
         match self {
             Self::Stale { .. } => "plan again, and look at what changed".into(),

@@ -3,7 +3,7 @@
 use super::RunOutcome;
 use super::concurrent_checks::absent_nodes;
 use super::lease::{LeaseLost, SlotWriter};
-use super::run::{self, ChangeRun};
+use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, still_holds};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
@@ -33,7 +33,6 @@ pub(super) struct Unfinished {
     pub order: OperatorCommand,
 }
 
-/// The reason why a change cannot be taken over.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeoverRefusal {
     /// The journal no longer has its slot.
@@ -128,7 +127,7 @@ pub(super) async fn begin(
         units: progress.letters(),
         post: slot.labels.post.map(|post| post.to_string()),
     };
-    let mut run = ChangeRun::new(cluster, record, options, run::OwnedLease { keeper, owner: mine }, control, progress);
+    let mut run = ChangeRun::new(cluster, record, options, keeper, mine, control, progress);
     run.doubt = slot.labels.post;
     run.policies = slot.labels.policies();
     run.job = slot.labels.job();

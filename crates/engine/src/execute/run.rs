@@ -8,6 +8,7 @@ use super::event_log::log_event;
 use super::lease::{LeaseLost, SlotWriter};
 use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
+use crate::journal::LocalLogError;
 use pinnace_core::change::{
     ChangeEvent, ChangeEventKind, Decision, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
 };
@@ -20,7 +21,6 @@ use pinnace_core::sanitize::clean;
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);
 
-/// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunOutcome {
     /// The change has ended in this terminal state.
@@ -33,22 +33,14 @@ pub enum RunOutcome {
     Unfinished(String),
 }
 
-/// The lease that this process holds.
-pub(super) struct OwnedLease {
-    /// The keeper of the change's slot.
-    pub keeper: SlotWriter,
-    /// Our random owner name in the slot.
-    pub owner: String,
-}
-
-/// A running change.
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct ChangeRun {
     pub(super) cluster: Cluster,
     pub(super) record: ChangeRecord,
     pub(super) options: ExecuteOptions,
     pub(super) keeper: SlotWriter,
-    pub(super) owner: String,
+    /// Our random owner name in the slot.
+    owner: String,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
     pub(super) doubt: Option<UpdateIntent>,
@@ -84,14 +76,12 @@ impl ChangeRun {
         cluster: Cluster,
         record: ChangeRecord,
         options: ExecuteOptions,
-        lease: OwnedLease,
-        control: ChangeChannels,
+        keeper: SlotWriter,
+        owner: String,
+        ChangeChannels { orders, events }: ChangeChannels,
         progress: Progress,
     ) -> Self {
-        let (OwnedLease { keeper, owner }, ChangeChannels { orders, events }) = (lease, control);
         let sum = clean(&record.plan.summary());
-        let (doubt, slow, log_failed, pressed, log) = (None, None, false, Vec::new(), Vec::new());
-        let answered = Vec::new();
         Self {
             cluster,
             record,
@@ -100,21 +90,21 @@ impl ChangeRun {
             owner,
             orders,
             progress,
-            doubt,
+            doubt: None,
             policies: Vec::new(),
             is_acknowledged: false,
             is_kept_by_order: false,
             sum,
-            answered,
+            answered: Vec::new(),
             instead: None,
             job: None,
             has_pulled: false,
-            slow,
-            log_failed,
+            slow: None,
+            log_failed: false,
             is_unattended: false,
-            pressed,
+            pressed: Vec::new(),
             events,
-            log,
+            log: Vec::new(),
         }
     }
 
@@ -245,24 +235,18 @@ impl ChangeRun {
     /// Waits for an order while the keeper sends heartbeats. If the console is gone and cannot answer, the change is
     /// detached.
     async fn wait_for_an_order(&mut self) -> Result<(), LeaseLost> {
-        loop {
-            if self.is_unattended {
-                self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
-                return Ok(());
-            }
-            let wait = tokio::time::timeout(Duration::from_secs(1), self.orders.recv()).await;
-            match wait {
+        while !self.is_unattended {
+            match tokio::time::timeout(Duration::from_secs(1), self.orders.recv()).await {
                 Ok(Some(order)) => {
                     self.obey(order);
                     return Ok(());
                 }
-                Ok(None) => {
-                    self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
-                    return Ok(());
-                }
+                Ok(None) => break,
                 Err(_) => self.report_slow_slot().await?,
             }
         }
+        self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
+        Ok(())
     }
 
     /// Finds out whether a manager that has not answered a write still answers reads, and describes that.
@@ -307,6 +291,10 @@ impl ChangeRun {
         self.progress.steps.get(at).map_or(StepState::Untouched, |step| step.state)
     }
 
+    pub(super) fn note(&mut self, unit: usize, text: String) {
+        self.emit(ChangeEventKind::Noted { unit, text });
+    }
+
     /// Reports why a step failed.
     pub(super) fn fail(&mut self, at: usize, Problem { why, hint }: Problem) {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
@@ -327,7 +315,7 @@ impl ChangeRun {
         })
         .await?;
         self.emit(ChangeEventKind::Unit { unit, state });
-        self.note(LoggedEventKind::Unit { unit, state }).await;
+        self.log_locally(LoggedEventKind::Unit { unit, state }).await;
         Ok(())
     }
 
@@ -341,7 +329,7 @@ impl ChangeRun {
         .await?;
         for unit in units.iter().copied() {
             self.emit(ChangeEventKind::Unit { unit, state });
-            self.note(LoggedEventKind::Unit { unit, state }).await;
+            self.log_locally(LoggedEventKind::Unit { unit, state }).await;
         }
         Ok(())
     }
@@ -376,17 +364,8 @@ impl ChangeRun {
     }
 
     /// Adds an entry to the local log; after the claim a failure is only reported.
-    async fn note(&mut self, kind: LoggedEventKind) {
-        let Some(disk) = self.cluster.local_log(&self.record.plan.swarm) else { return };
-        let written = disk
-            .append(&LocalEvent::new(
-                self.cluster.docker.clock().now(),
-                &self.record.change,
-                &self.record.plan.group,
-                kind,
-            ))
-            .await;
-        if let Err(error) = written {
+    async fn log_locally(&mut self, kind: LoggedEventKind) {
+        if let Err(error) = append_to_local_log(&self.cluster, &self.record, kind).await {
             self.warn_of_disk(&error.to_string());
         }
     }
@@ -417,7 +396,7 @@ impl ChangeRun {
             if !sum.contains(&why) {
                 sum = format!("{sum}; {why}");
             }
-            self.emit(ChangeEventKind::Noted { unit: *unit, text: why });
+            self.note(*unit, why);
         }
         let text = sum.clone();
         self.write(move |labels| {
@@ -427,7 +406,7 @@ impl ChangeRun {
         })
         .await?;
         self.emit(ChangeEventKind::Ended { state, text });
-        self.note(LoggedEventKind::End { state }).await;
+        self.log_locally(LoggedEventKind::End { state }).await;
         let _ = self.cluster.journal.put_log(&self.record.change, &self.owner, &self.log).await;
         let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;
         Ok(())
@@ -452,4 +431,13 @@ impl ChangeRun {
             Err(lost) => self.lease_lost(lost),
         }
     }
+}
+
+pub(super) async fn append_to_local_log(
+    cluster: &Cluster,
+    record: &ChangeRecord,
+    kind: LoggedEventKind,
+) -> Result<(), LocalLogError> {
+    let Some(log) = cluster.local_log(&record.plan.swarm) else { return Ok(()) };
+    log.append(&LocalEvent::new(cluster.docker.clock().now(), &record.change, &record.plan.group, kind)).await
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::concurrent_checks::{absent_nodes, concurrent_changes};
 use super::drivers::driver;
 use super::lease::{LeaseLost, SlotWriter};
-use super::run::{ChangeRun, OwnedLease};
+use super::run::{ChangeRun, append_to_local_log};
 use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
@@ -16,7 +16,7 @@ use crate::observe::confirmed_nodes;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress};
 use pinnace_core::id::ChangeId;
-use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
+use pinnace_core::journal::local_log::LoggedEventKind;
 use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
 use pinnace_core::plan::{ChangeRecord, Plan, Target};
 use pinnace_core::sanitize::clean;
@@ -77,7 +77,7 @@ pub(super) async fn begin(
     };
     let owner = slot.labels.owner.clone();
     let keeper = SlotWriter::start(cluster.journal.clone(), slot, sent);
-    let mut run = ChangeRun::new(cluster, record, options, OwnedLease { keeper, owner }, control, Progress::new(units));
+    let mut run = ChangeRun::new(cluster, record, options, keeper, owner, control, Progress::new(units));
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.emit(begun);
     if let Err(refusal) = noted {
@@ -111,9 +111,7 @@ pub(super) async fn may_update(cluster: &Cluster, plan: &Plan) -> Result<(), Sta
 }
 
 async fn note(cluster: &Cluster, record: &ChangeRecord, kind: LoggedEventKind) -> Result<(), StartRefusal> {
-    let Some(disk) = cluster.local_log(&record.plan.swarm) else { return Ok(()) };
-    let written =
-        disk.append(&LocalEvent::new(cluster.docker.clock().now(), &record.change, &record.plan.group, kind)).await;
+    let written = append_to_local_log(cluster, record, kind).await;
     written.map_err(|error| StartRefusal::NotJournaled { why: error.to_string() })
 }
 

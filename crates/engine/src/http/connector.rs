@@ -53,20 +53,7 @@ pub(crate) enum Connector {
     Memory(MemoryOpener<io::Error>),
 }
 
-impl std::fmt::Debug for Connector {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Unix(path) => write!(f, "Unix({})", path.display()),
-            Self::Net { tls: None, .. } => f.write_str("Tcp"),
-            Self::Net { tls: Some(_), .. } => f.write_str("Tls"),
-            Self::Ssh(host) => write!(f, "Ssh({})", host.target()),
-            Self::Memory(_) => f.write_str("Memory"),
-        }
-    }
-}
-
 impl Connector {
-    /// Connects to the server of a URI.
     pub(crate) async fn connect(&self, uri: &Uri) -> Result<Connection, ConnectError> {
         let refused = |address: String| |source| ConnectError::Refused { address, source };
         match self {
@@ -213,7 +200,6 @@ async fn within<T>(until: Option<Instant>, work: impl Future<Output = T>) -> Opt
     }
 }
 
-/// A bidirectional byte stream.
 trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 

@@ -57,6 +57,5 @@ pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, 
 pub(crate) struct HttpResponse {
     pub status: StatusCode,
     pub headers: HeaderMap,
-    /// The complete body.
     pub body: Bytes,
 }

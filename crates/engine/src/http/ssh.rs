@@ -145,7 +145,6 @@ impl SshHost {
         Self { target, control: control_folder().join(name), login: Mutex::new(()), channels }
     }
 
-    /// Returns the address.
     pub(crate) fn target(&self) -> &SshTarget {
         &self.target
     }

@@ -31,12 +31,10 @@ impl TlsConfigProvider for ClientConfig {
     }
 }
 
-/// Returns the crypto provider of all connections.
 fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
-/// The certificates that are trusted.
 #[derive(Clone, Debug)]
 pub(crate) struct Trust {
     roots: RootCertStore,

@@ -18,7 +18,6 @@ use crate::private_files::{LOCK, lock, private_file, private_folder, safe_name};
 use pinnace_core::time::Time;
 use tokio::task::spawn_blocking;
 
-/// The content of an object's file.
 #[derive(Serialize, Deserialize)]
 struct StoredObject {
     index: u64,
@@ -51,19 +50,11 @@ impl FileStore {
     }
 
     pub(super) async fn labelled(&self, labels: &[&str]) -> Result<Vec<ConfigObject>, DockerError> {
-        let wanted: Vec<(String, Option<String>)> = labels
-            .iter()
-            .map(|label| match label.split_once('=') {
-                Some((key, value)) => (key.to_owned(), Some(value.to_owned())),
-                None => ((*label).to_owned(), None),
-            })
-            .collect();
-        let carries = |config: &ConfigObject| {
-            let has = |(key, value): &(String, Option<String>)| {
-                config.labels.get(key).is_some_and(|found| value.as_ref().is_none_or(|value| value == found))
-            };
-            wanted.iter().all(has)
+        let has = |config: &ConfigObject, label: &str| match label.split_once('=') {
+            Some((key, value)) => config.labels.get(key).is_some_and(|found| found == value),
+            None => config.labels.contains_key(label),
         };
+        let carries = |config: &ConfigObject| labels.iter().all(|label| has(config, label));
         Ok(self.named(&[""]).await?.into_iter().filter(carries).collect())
     }
 
@@ -189,10 +180,9 @@ fn read(folder: &Path, name: &str) -> Result<Option<ConfigObject>, DockerError> 
     let path = folder.join(file_name(name));
     match std::fs::read(&path) {
         Ok(bytes) => {
-            let stored = serde_json::from_slice(&bytes);
-            stored
-                .map(|stored| Some(config(name, stored)))
-                .map_err(|error| DockerError::bad(&path.display().to_string(), error))
+            let stored =
+                serde_json::from_slice(&bytes).map_err(|error| DockerError::bad(&path.display().to_string(), error))?;
+            Ok(Some(config(name, stored)))
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(fault("reading the journal in", folder, &error)),

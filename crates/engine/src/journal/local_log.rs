@@ -30,21 +30,13 @@ const FULL: u64 = 10_000_000;
 pub enum LocalLogError {
     /// A file or folder that could not be used.
     #[error("cannot {doing} {}: {cause}", path.display())]
-    Io {
-        /// The operation that failed.
-        doing: &'static str,
-        /// The file of the log.
-        path: PathBuf,
-        /// The system's error.
-        cause: io::Error,
-    },
+    Io { doing: &'static str, path: PathBuf, cause: io::Error },
     /// A lock that another process holds and did not release in time.
     #[error("another process has held the lock of {} for {} s", .0.display(), LOCK.as_secs())]
     Locked(PathBuf),
     /// An event that could not be written as JSON.
     #[error("cannot write the event: {0}")]
     Json(#[from] serde_json::Error),
-    /// An attempt to write in read-only mode.
     #[error("read-only: nothing is written to {}", .0.display())]
     ReadOnly(PathBuf),
     /// An operation that was cut short because the program is ending.
@@ -81,7 +73,6 @@ impl LocalLog {
         Self { path: folder.join(format!("{}.jsonl", safe_name(swarm))), read_only }
     }
 
-    /// Returns the path of the log's file.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -93,7 +84,7 @@ impl LocalLog {
         }
         let journal = self.clone();
         let line = write_line(event)?;
-        off_thread(move || journal.append_now(&line)).await
+        off_thread(move || journal.write_lines(&mut journal.open_to_write()?, &line)).await
     }
 
     /// Appends the events that `make` returns for those that are logged already. Nobody else writes in between, so that two
@@ -119,11 +110,6 @@ impl LocalLog {
     pub async fn load(&self) -> Result<LoadedLog, LocalLogError> {
         let journal = self.clone();
         off_thread(move || journal.load_now()).await
-    }
-
-    fn append_now(&self, lines: &str) -> Result<(), LocalLogError> {
-        let mut file = self.open_to_write()?;
-        self.write_lines(&mut file, lines)
     }
 
     /// Opens the file, makes it if it does not exist, and locks it.

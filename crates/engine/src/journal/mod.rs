@@ -12,5 +12,4 @@ mod store;
 mod watched_times;
 
 pub use local_log::{LoadedLog, LocalLog, LocalLogError};
-pub use store::{ClaimResult, Journal};
-pub use store::{Liveness, is_given_up};
+pub use store::{ClaimResult, Journal, Liveness, is_given_up};

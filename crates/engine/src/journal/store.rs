@@ -50,7 +50,6 @@ struct RecordVersion {
     v: u32,
 }
 
-/// The journal of a swarm.
 #[derive(Clone, Debug)]
 pub struct Journal {
     docker: Docker,
@@ -81,7 +80,6 @@ impl Journal {
         Ok(slots.into_iter().find(|slot| !slot.labels.state.is_terminal()))
     }
 
-    /// Returns the clock of the swarm.
     pub fn clock(&self) -> Clock {
         self.docker.clock()
     }
@@ -121,13 +119,10 @@ impl Journal {
     /// # Errors
     /// Fails if the store cannot be read, or if the record is damaged.
     pub async fn record(&self, change: &ChangeId) -> Result<Option<ChangeRecord>, DockerError> {
-        match self.stored_record(change).await? {
-            Ok(record) => Ok(record),
-            Err(damaged) => {
-                let what = format!("the record of change {change} ({})", damaged.config);
-                Err(DockerError::JournalEntry { what, why: damaged.why })
-            }
-        }
+        self.stored_record(change).await?.map_err(|damaged| {
+            let what = format!("the record of change {change} ({})", damaged.config);
+            DockerError::JournalEntry { what, why: damaged.why }
+        })
     }
 
     /// Observes a change's record: its content, that it does not exist, or that it cannot be read.
@@ -306,7 +301,6 @@ const LOOK: Duration = Duration::from_secs(1);
 /// The number of failed reads in a row after which the wait fails.
 const TRIES: u32 = 30;
 
-/// The liveness of an owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
     /// An owner that writes its slot.
@@ -367,9 +361,7 @@ impl Journal {
             tokio::time::sleep(LOOK).await;
         }
     }
-}
 
-impl Journal {
     /// Reads all entries of the journal, also those that cannot be read.
     pub async fn audited(&self) -> Result<Vec<AuditedConfig>, DockerError> {
         let read =

@@ -7,7 +7,7 @@ mod repeats;
 mod task_directory;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -41,7 +41,6 @@ const EXCERPT: usize = 8000;
 /// The number of existing lines of all tasks that are read unless the request names a number or a time.
 const TAIL: u32 = 50_000;
 
-/// The logs to read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogRequest {
     pub services: Vec<ServiceId>,
@@ -81,7 +80,7 @@ pub async fn read_logs(
         }
     } else {
         let results = services.await;
-        reader.report_complete();
+        (reader.report)(LogNews::Complete);
         results
     };
     let mut failed = results.into_iter().filter_map(Result::err);
@@ -125,7 +124,6 @@ struct LogReader<'a, F> {
     recovered: watch::Sender<u64>,
 }
 
-/// The progress of reading one service.
 struct ServiceProgress {
     /// Set once the existing lines were read.
     is_settled: bool,
@@ -138,7 +136,7 @@ struct ServiceProgress {
 
 impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     fn directory(&self) -> MutexGuard<'_, TaskDirectory> {
-        self.directory.lock().unwrap_or_else(PoisonError::into_inner)
+        crate::lock(&self.directory)
     }
 
     async fn refresh(&self) -> Result<(), DockerError> {
@@ -288,12 +286,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             && self.unread.fetch_sub(1, Ordering::Relaxed) == 1
             && self.request.follow
         {
-            self.report_complete();
+            (self.report)(LogNews::Complete);
         }
-    }
-
-    fn report_complete(&self) {
-        (self.report)(LogNews::Complete);
     }
 
     fn report_gaps(&self) {
@@ -375,9 +369,7 @@ enum BatchEnd {
     More,
     /// No line came in the given time.
     Silence,
-    /// The stream has ended.
     Over,
-    /// The stream broke.
     Failed(DockerError),
 }
 

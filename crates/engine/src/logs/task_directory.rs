@@ -22,7 +22,6 @@ pub(super) struct TaskDirectory {
     gaps: BTreeMap<String, String>,
 }
 
-/// The objects that a directory is made of.
 pub(super) struct DirectoryUpdate {
     services: Vec<Service>,
     tasks: Vec<Task>,
@@ -30,7 +29,6 @@ pub(super) struct DirectoryUpdate {
 }
 
 impl DirectoryUpdate {
-    /// Reads services, tasks and nodes.
     pub(super) async fn read(docker: &Docker, services: &[ServiceId]) -> Result<Self, DockerError> {
         let (found, nodes) = tokio::try_join!(docker.services(Some(services)), docker.nodes())?;
         let ids: Vec<ServiceId> = found.iter().map(|service| service.id.clone()).collect();
@@ -75,7 +73,6 @@ impl TaskDirectory {
         Arc::clone(self.names.entry(id.to_owned()).or_insert_with(|| Arc::new(names)))
     }
 
-    /// Returns the number of tasks.
     pub(super) fn len(&self) -> usize {
         self.tasks.len()
     }
@@ -149,7 +146,6 @@ impl TaskDirectory {
 /// A node that may not answer.
 #[derive(Debug)]
 pub(super) struct NodeSuspect {
-    /// The host name.
     pub(super) node: String,
     /// The state that explains it, such as `down`.
     pub(super) state: Option<String>,

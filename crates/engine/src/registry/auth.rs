@@ -1,8 +1,6 @@
 //! Registry authentication: the challenge of a 401, and the token for it (docs.docker.com, "Registry token
 //! authentication").
 
-use std::borrow::Cow;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
@@ -22,7 +20,6 @@ pub(super) enum Challenge {
     Basic,
     /// A bearer token, issued by a token server.
     Bearer {
-        /// The URL of the token server.
         realm: String,
         /// The `service` parameter: the registry that the token is for.
         service: Option<String>,
@@ -131,15 +128,11 @@ pub(super) fn token_request(
     if uri.scheme().is_none() || uri.authority().is_none() {
         return Err(odd());
     }
-    let mut pairs = vec![("scope", Cow::from(scope))];
-    pairs.extend(service.map(|service| ("service", Cow::from(service))));
+    let mut pairs = vec![("scope", scope)];
+    pairs.extend(service.map(|service| ("service", service)));
     let build = Request::builder().header(header::ACCEPT, "application/json");
     let request = if let Some(RegistryCredential::Identity(token)) = secret {
-        pairs.extend([
-            ("grant_type", Cow::from("refresh_token")),
-            ("client_id", Cow::from("pinnace")),
-            ("refresh_token", Cow::from(token.reveal())),
-        ]);
+        pairs.extend([("grant_type", "refresh_token"), ("client_id", "pinnace"), ("refresh_token", token.reveal())]);
         let build = build.method(Method::POST).uri(uri);
         build.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded").body(Bytes::from(form(&pairs)))
     } else {
@@ -153,7 +146,7 @@ pub(super) fn token_request(
     request.map_err(|_| odd())
 }
 
-fn form(pairs: &[(&str, Cow<'_, str>)]) -> String {
+fn form(pairs: &[(&str, &str)]) -> String {
     let encoded = pairs.iter().map(|(key, value)| format!("{key}={}", utf8_percent_encode(value, NON_ALPHANUMERIC)));
     encoded.collect::<Vec<_>>().join("&")
 }

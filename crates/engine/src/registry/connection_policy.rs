@@ -21,7 +21,6 @@ impl Default for RegistryLimits {
     }
 }
 
-/// The connection policy for registries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConnectionPolicy {
     /// The registries whose certificates are not checked, and that may be used over plain HTTP: `host`, `host:port`, or
@@ -55,8 +54,7 @@ impl ConnectionPolicy {
         cache: Option<PathBuf>,
     ) -> Self {
         insecure.extend(settings.plain_http.iter().cloned());
-        let user_agent = concat!("pinnace/", env!("CARGO_PKG_VERSION")).to_owned();
-        Self { insecure, with_tls, cache, user_agent, proxies: super::Proxies::from_env(), ..Self::default() }
+        Self { insecure, with_tls, cache, proxies: super::Proxies::from_env(), ..Self::default() }
     }
 
     /// Adds the engine's mirrors, by their URLs. One below a path is left to the engine.

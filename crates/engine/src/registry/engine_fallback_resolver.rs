@@ -5,13 +5,13 @@
 //! here, only the engine is asked, once a minute: on 20.10 that lookup blocks other pulls for up to 40 s.
 
 use std::collections::HashMap;
-use std::future::Future;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::RegistryClient;
+use crate::lock;
 use pinnace_core::image::ImageRef;
 use pinnace_core::registry::{Fact, FactSource, LookupError, ResolvedImage};
 use pinnace_core::time::Time;
@@ -39,33 +39,29 @@ pub struct EngineFallbackResolver {
 }
 
 impl EngineFallbackResolver {
-    /// Resolves a reference. `distribution` asks the engine (`/distribution`), or is `None` where that is not
-    /// possible; `clock` returns the time of the answer.
+    /// Resolves a reference. `distribution` asks the engine (`/distribution`); `clock` returns the time of the answer.
     pub async fn image<D, F>(
         &self,
         reference: &ImageRef,
         registry: &RegistryClient,
-        distribution: Option<D>,
+        distribution: D,
         clock: impl Fn() -> Time,
     ) -> Fact<ResolvedImage>
     where
         D: Fn(ImageRef) -> F,
         F: Future<Output = Result<ResolvedImage, LookupError>>,
     {
-        let (answer, via) = match (registry.look(reference).await, distribution) {
-            (Err(LookupError::Unreachable(cause)), Some(distribution)) => {
+        let (answer, via) = match registry.look(reference).await {
+            Err(LookupError::Unreachable(cause)) => {
                 let unresolved = registry.is_unresolved(reference);
                 self.by_engine(reference, cause, unresolved, distribution).await
             }
             // The engine has its own address, proxy and mirrors. If it fails too, our own cause says more.
-            (
-                Err(why @ (LookupError::RateLimited | LookupError::Status { code: 403 | 407, .. })),
-                Some(distribution),
-            ) => {
+            Err(why @ (LookupError::RateLimited | LookupError::Status { code: 403 | 407, .. })) => {
                 let theirs = distribution(reference.clone()).await;
                 theirs.map_or((Err(why), FactSource::Registry), |image| (Ok(image), FactSource::Engine))
             }
-            (answer, _) => (answer, FactSource::Registry),
+            answer => (answer, FactSource::Registry),
         };
         let at = clock();
         match answer {
@@ -86,34 +82,26 @@ impl EngineFallbackResolver {
         F: Future<Output = Result<ResolvedImage, LookupError>>,
     {
         let ask = || async { both(&cause, distribution(reference.clone()).await) };
-        if !unresolved || self.reaches(&reference.host) {
+        if !unresolved || matches!(lock(&self.hosts).get(&reference.host), Some(EngineReachability::Reachable)) {
             return (ask().await, FactSource::Engine);
         }
         let _alone = self.alone.lock().await;
         // The task that held the lock may have found the result in the meantime.
-        let known = self.hosts().get(&reference.host).copied();
+        let known = lock(&self.hosts).get(&reference.host).copied();
         if let Some(EngineReachability::Unreachable(at)) = known
             && at.elapsed() < AGAIN
         {
             return (Err(LookupError::Unreachable(cause)), FactSource::Registry);
         }
         // Recorded before the request, so that a cancelled request does not make the next caller ask at once.
-        self.hosts().insert(reference.host.clone(), EngineReachability::Unreachable(Instant::now()));
+        lock(&self.hosts).insert(reference.host.clone(), EngineReachability::Unreachable(Instant::now()));
         let answer = ask().await;
         let engine = match &answer {
             Err(LookupError::Unreachable(_)) => EngineReachability::Unreachable(Instant::now()),
             _ => EngineReachability::Reachable,
         };
-        self.hosts().insert(reference.host.clone(), engine);
+        lock(&self.hosts).insert(reference.host.clone(), engine);
         (answer, FactSource::Engine)
-    }
-
-    fn reaches(&self, host: &str) -> bool {
-        matches!(self.hosts().get(host), Some(EngineReachability::Reachable))
-    }
-
-    fn hosts(&self) -> MutexGuard<'_, HashMap<String, EngineReachability>> {
-        self.hosts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -185,7 +173,7 @@ mod tests {
         let (registry, counts) = (unreachable(), Arc::new(Counts::default()));
         let distribution = |_: ImageRef| asked(counts.clone(), answer.clone());
         let images: Vec<_> = texts.iter().map(|text| ImageRef::parse(text).unwrap()).collect();
-        let looks = images.iter().map(|image| resolver.image(image, &registry, Some(distribution), || Time(7)));
+        let looks = images.iter().map(|image| resolver.image(image, &registry, distribution, || Time(7)));
         let facts = futures_util::future::join_all(looks).await;
         (facts, Arc::try_unwrap(counts).unwrap_or_default())
     }
@@ -220,18 +208,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_look_can_be_spawned_and_needs_no_engine() {
+    async fn a_look_can_be_spawned() {
         let (resolver, registry) = (Arc::new(EngineFallbackResolver::default()), unreachable());
         let image = ImageRef::parse("closed.example/pg:1").unwrap();
         let spawned = tokio::spawn({
             let (resolver, registry, image) = (resolver.clone(), registry.clone(), image.clone());
             let engine = |_: ImageRef| async { Ok(fact()) };
-            async move { resolver.image(&image, &registry, Some(engine), Time::default).await }
+            async move { resolver.image(&image, &registry, engine, Time::default).await }
         });
         assert!(spawned.await.unwrap().known().is_some());
-        let none = None::<fn(ImageRef) -> std::future::Ready<Result<ResolvedImage, LookupError>>>;
-        let alone = resolver.image(&image, &registry, none, Time::default).await;
-        assert!(matches!(alone.failed(), Some(LookupError::Unreachable(_))));
     }
 
     #[tokio::test]
@@ -240,10 +225,10 @@ mod tests {
         let (resolver, image) = (EngineFallbackResolver::default(), ImageRef::parse("r.example/pg:1").unwrap());
         for (code, via_engine) in [(429, true), (403, true), (407, true), (404, false), (500, false)] {
             let registry = Fake::new(move |_| status(code)).registry(CredentialStore::default());
-            let found = resolver.image(&image, &registry, Some(|_| async { Ok(fact()) }), || Time(7)).await;
+            let found = resolver.image(&image, &registry, |_| async { Ok(fact()) }, || Time(7)).await;
             assert_eq!(found.known().is_some(), via_engine, "{code}");
             let failed =
-                resolver.image(&image, &registry, Some(|_| async { Err(LookupError::filtered()) }), || Time(7)).await;
+                resolver.image(&image, &registry, |_| async { Err(LookupError::filtered()) }, || Time(7)).await;
             assert_eq!(failed.failed(), registry.look(&image).await.err().as_ref(), "{code}: our own cause stays");
         }
     }

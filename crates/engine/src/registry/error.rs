@@ -42,7 +42,6 @@ pub enum RegistryConnectError {
 }
 
 impl RegistryConnectError {
-    /// Returns whether the name resolution failed.
     pub(crate) fn is_name(&self) -> bool {
         matches!(self, Self::NoName(_) | Self::SlowName(..))
     }
@@ -62,7 +61,6 @@ impl From<ConnectError> for RegistryConnectError {
     }
 }
 
-/// Classifies a failed handshake.
 fn handshake_error(address: String, error: &io::Error) -> RegistryConnectError {
     let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
     match inner {

@@ -14,9 +14,10 @@ use std::time::Duration;
 use ::http::{StatusCode, Uri};
 use tokio::time::Instant;
 
+use super::RegistryClientInner;
 use super::connection_policy::is_loopback;
 use super::error::refusal;
-use super::{RegistryClientInner, lock};
+use crate::lock;
 use crate::private_files::{private_folder, replace};
 use pinnace_core::registry::LookupError;
 use tokio::task::spawn_blocking;

@@ -3,7 +3,7 @@
 //! HTTP/2 is used where a registry offers it, so that many lookups share one connection.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -19,6 +19,7 @@ use super::error::{RegistryConnectError, RegistryHttpError, root};
 use super::tls::RegistryTls;
 pub(super) use crate::http::HttpResponse;
 use crate::http::{Connection, MemoryOpener, PooledClient, find, pool, send};
+use crate::lock;
 
 /// The time for which a host that could not be reached is not tried again: two hundred references must not time out
 /// one after another.
@@ -30,7 +31,6 @@ const IDLE: Duration = Duration::from_secs(30);
 /// process.
 pub type RegistryMemoryOpener = MemoryOpener<RegistryConnectError>;
 
-/// The transport to registries.
 #[derive(Clone)]
 pub enum RegistryTransport {
     /// TCP, with TLS over it where the scheme is `https`.
@@ -57,28 +57,10 @@ pub(super) struct RegistryHttpClient {
     versions: Arc<Mutex<HashMap<String, Version>>>,
 }
 
-/// The hosts whose last connection attempt failed, with the time and the error.
-#[derive(Clone, Default)]
-struct UnreachableHosts(Arc<Mutex<HashMap<String, (Instant, RegistryConnectError)>>>);
-
-impl UnreachableHosts {
-    fn with<T>(&self, work: impl FnOnce(&mut HashMap<String, (Instant, RegistryConnectError)>) -> T) -> T {
-        work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    /// Records the result of an attempt to connect: its error, if it failed.
-    fn note(&self, authority: &str, error: Option<RegistryConnectError>) {
-        self.with(|down| match error {
-            None => down.remove(authority),
-            Some(error) => down.insert(authority.to_owned(), (Instant::now(), error)),
-        });
-    }
-}
-
 impl RegistryHttpClient {
     /// Creates a client; `connect` limits name resolution and connecting together, and again the TLS handshake.
     pub fn new(dial: RegistryTransport, connect: Duration) -> Self {
-        let connector = RegistryConnector { dial, connect, down: UnreachableHosts::default() };
+        let connector = RegistryConnector { dial, connect, down: Arc::default() };
         let shared = connector.clone();
         let connect = move |uri| {
             let connector = shared.clone();
@@ -95,11 +77,11 @@ impl RegistryHttpClient {
         let uri = format!("https://{authority}/").parse().ok()?;
         match self.connector.dial(&uri).await {
             Ok(_) => {
-                self.connector.down.note(authority, None);
+                self.connector.note(authority, None);
                 Some(true)
             }
             Err(error) if error.is_name() => {
-                self.connector.down.note(authority, Some(error));
+                self.connector.note(authority, Some(error));
                 None
             }
             Err(_) => Some(false),
@@ -108,17 +90,17 @@ impl RegistryHttpClient {
 
     /// Returns whether a server's last answer came over HTTP/2.
     pub(super) fn is_multiplexed(&self, authority: &str) -> bool {
-        super::lock(&self.versions).get(authority) == Some(&Version::HTTP_2)
+        lock(&self.versions).get(authority) == Some(&Version::HTTP_2)
     }
 
     /// Returns whether the last attempt to connect to a server failed.
     pub(super) fn is_down(&self, authority: &str) -> bool {
-        self.connector.down.with(|down| down.contains_key(authority))
+        lock(&self.connector.down).contains_key(authority)
     }
 
     /// Returns whether this host's name did not resolve at the last attempt.
     pub(crate) fn is_unresolved(&self, authority: &str) -> bool {
-        self.connector.down.with(|down| down.get(authority).is_some_and(|(_, error)| error.is_name()))
+        lock(&self.connector.down).get(authority).is_some_and(|(_, error)| error.is_name())
     }
 
     /// Sends a request and reads the whole answer; more than `most` bytes is a fault. The caller limits the time.
@@ -151,9 +133,7 @@ impl RegistryHttpClient {
         let response = send(&self.client, None, request).await.map_err(|error| {
             let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
             match broken(&host, &error) {
-                (RegistryHttpError::Broken(..), again)
-                    if has_asked && !super::lock(&self.versions).contains_key(&host) =>
-                {
+                (RegistryHttpError::Broken(..), again) if has_asked && !lock(&self.versions).contains_key(&host) => {
                     (RegistryConnectError::Tls(host.clone(), super::error::wants_certificate(&host)).into(), again)
                 }
                 other => other,
@@ -172,7 +152,7 @@ impl RegistryHttpClient {
                 false,
             ));
         }
-        super::lock(&self.versions).insert(host.clone(), head.version);
+        lock(&self.versions).insert(host.clone(), head.version);
         Ok(StreamedResponse { status: head.status, headers: head.headers, body, host })
     }
 }
@@ -222,18 +202,27 @@ fn broken(host: &str, error: &ClientError) -> (RegistryHttpError, bool) {
 struct RegistryConnector {
     dial: RegistryTransport,
     connect: Duration,
-    down: UnreachableHosts,
+    /// The hosts whose last connection attempt failed, with the time and the error.
+    down: Arc<Mutex<HashMap<String, (Instant, RegistryConnectError)>>>,
 }
 
 impl RegistryConnector {
+    /// Records the result of an attempt to connect: its error, if it failed.
+    fn note(&self, authority: &str, error: Option<RegistryConnectError>) {
+        match error {
+            None => lock(&self.down).remove(authority),
+            Some(error) => lock(&self.down).insert(authority.to_owned(), (Instant::now(), error)),
+        };
+    }
+
     async fn reach(&self, uri: &Uri) -> Result<Connection, RegistryConnectError> {
         let authority = uri.authority().map_or("", |it| it.as_str());
-        let lately = self.down.with(|down| down.get(authority).cloned());
+        let lately = lock(&self.down).get(authority).cloned();
         if let Some((_, error)) = lately.filter(|(at, _)| at.elapsed() < AGAIN) {
             return Err(error);
         }
         let reached = self.dial(uri).await;
-        self.down.note(authority, reached.as_ref().err().cloned());
+        self.note(authority, reached.as_ref().err().cloned());
         reached
     }
 

@@ -23,7 +23,6 @@ pub(super) struct ParsedImageConfig {
     pub platform: Option<Platform>,
     /// The digests of the uncompressed layers, the lowest first; `None` for a digest of an unknown kind.
     pub diff_ids: Vec<Option<Digest>>,
-    /// The remaining values.
     pub config: ImageConfig,
 }
 

@@ -14,13 +14,18 @@ use pinnace_core::registry::{ImageInfo, ImageLayer, IndexEntry, LookupError, Pac
 const DEEP: usize = 3;
 
 impl RegistryClientInner {
-    /// Assembles the description of an image; a reference without a digest is resolved first.
-    pub(super) async fn describe(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
+    /// Returns the manifest that a reference names, with its digest; a reference without one is resolved first.
+    async fn top_manifest(&self, image: &ImageRef) -> Result<(Digest, Arc<Manifest>), LookupError> {
         let digest = match &image.digest {
             Some(digest) => digest.clone(),
             None => self.learn(image).await?.digest,
         };
         let top = self.manifest(image, &digest, ManifestAnswer::NotAsked).await?;
+        Ok((digest, top))
+    }
+
+    pub(super) async fn describe(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
+        let (digest, top) = self.top_manifest(image).await?;
         let mut about = ImageInfo {
             digest: digest.clone(),
             media_type: String::new(),
@@ -54,16 +59,10 @@ impl RegistryClientInner {
                     about.annotations.extend(index.annotations.clone());
                     let entry =
                         index.chosen().ok_or_else(|| LookupError::Other("the index lists no image".to_owned()))?;
-                    let below =
-                        self.manifest(image, &entry.digest, ManifestAnswer::NotAsked).await.map_err(
-                            |why| match why {
-                                LookupError::NotFound => gone("manifest", &entry.digest),
-                                why => why,
-                            },
-                        )?;
                     about.manifest = entry.digest.clone();
                     chosen = Some(entry.clone());
-                    manifest = below;
+                    let below = self.manifest(image, &entry.digest, ManifestAnswer::NotAsked).await;
+                    manifest = below.map_err(|why| gone(why, "manifest", &entry.digest))?;
                 }
                 Manifest::Other => {
                     let what = "its manifest has an unsupported type (neither OCI nor Docker schema 2)";
@@ -85,10 +84,7 @@ impl RegistryClientInner {
         let unknown = || LookupError::Other("it has digests other than sha256, which cannot be verified".to_owned());
         let config = single.config.as_ref().ok_or_else(unknown)?;
         let mut layers = single.layers.clone().ok_or_else(unknown)?;
-        let read = self.configuration(image, config).await.map_err(|why| match why {
-            LookupError::NotFound => gone("configuration", config),
-            why => why,
-        })?;
+        let read = self.configuration(image, config).await.map_err(|why| gone(why, "configuration", config))?;
         unpacked(&mut layers, &read.diff_ids);
         about.layers = layers;
         about.config = read.config.clone();
@@ -98,11 +94,7 @@ impl RegistryClientInner {
 
     /// Reads the packages of each platform of an image.
     pub(super) async fn list_packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
-        let digest = match &image.digest {
-            Some(digest) => digest.clone(),
-            None => self.learn(image).await?.digest,
-        };
-        let top = self.manifest(image, &digest, ManifestAnswer::NotAsked).await?;
+        let (_, top) = self.top_manifest(image).await?;
         let Manifest::Index(index) = &*top else { return Ok(PackageList::default()) };
         // An attestation that names no image can only be attributed if there is just one.
         let is_alone = index.images().count() == 1;
@@ -143,9 +135,12 @@ impl RegistryClientInner {
     }
 }
 
-/// Returns the error for a listed object that the registry does not have: the image cannot be pulled.
-fn gone(what: &str, digest: &Digest) -> LookupError {
-    LookupError::Other(format!("the registry does not have its {what} {digest}"))
+/// Names a listed object that the registry does not have: the image cannot be pulled. Other errors stay as they are.
+fn gone(why: LookupError, what: &str, digest: &Digest) -> LookupError {
+    match why {
+        LookupError::NotFound => LookupError::Other(format!("the registry does not have its {what} {digest}")),
+        why => why,
+    }
 }
 
 /// Assigns each layer its uncompressed digest, by position; does nothing if the two lists differ in length.

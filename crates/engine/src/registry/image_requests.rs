@@ -17,8 +17,9 @@ use super::image_config::ParsedImageConfig;
 use super::manifest_parser::Manifest;
 use super::rate_limit_headers::allowance;
 use super::redirects::join;
-use super::{RegistryClientInner, auth, image_config, lock, manifest_parser};
+use super::{RegistryClientInner, auth, image_config, manifest_parser};
 use crate::credentials::RegistryCredential;
+use crate::lock;
 use pinnace_core::image::{Digest, ImageRef, Platform};
 use pinnace_core::registry::{LookupError, ResolvedImage};
 use pinnace_core::swarm::hex;
@@ -61,8 +62,7 @@ impl RegistryClientInner {
     /// A failed HEAD decides nothing, but for a rate limit: a GET may serve it, or say why not (crazy-max/diun#1614).
     pub(super) async fn learn(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         let path = format!("manifests/{}", image.wanted());
-        let (uri, accept) = (self.uri(image, &path).await?, manifest_parser::accepted());
-        let head = self.ask(image, Method::HEAD, uri, &accept, MOST).await?;
+        let head = self.head(image, &path).await?;
         let named = match head.status {
             StatusCode::OK => digest_header(&head),
             // A GET of a manifest counts as a pull at Docker Hub.
@@ -100,8 +100,7 @@ impl RegistryClientInner {
 
     /// Returns the digest that a reference names, by a HEAD if the registry answers that in full.
     pub(super) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
-        let uri = self.uri(image, &format!("manifests/{}", image.wanted())).await?;
-        let head = self.ask(image, Method::HEAD, uri, &manifest_parser::accepted(), MOST).await?;
+        let head = self.head(image, &format!("manifests/{}", image.wanted())).await?;
         match (head.status, digest_header(&head)) {
             (StatusCode::OK, Some(digest)) => Ok(digest),
             (StatusCode::NOT_FOUND | StatusCode::TOO_MANY_REQUESTS, _) => Err(refusal(head.status, &head.body)),
@@ -121,6 +120,10 @@ impl RegistryClientInner {
             Err(LookupError::NotFound) => Ok(None),
             Err(why) => Err(why),
         }
+    }
+
+    async fn head(&self, image: &ImageRef, path: &str) -> Result<HttpResponse, LookupError> {
+        self.ask(image, Method::HEAD, self.uri(image, path).await?, &manifest_parser::accepted(), MOST).await
     }
 
     /// Sends a GET, and returns the answer of up to `most` bytes with the computed digest of its body.
@@ -244,10 +247,7 @@ impl RegistryClientInner {
         uri: Uri,
         accept: &str,
     ) -> Result<StreamedResponse, LookupError> {
-        let cell = {
-            let key = (image.host.clone(), image.path.clone());
-            lock(&self.grants).entry(key).or_default().clone()
-        };
+        let cell = lock(&self.grants).entry((image.host.clone(), image.path.clone())).or_default().clone();
         let mut grant = cell.lock().await.clone();
         let authority = uri.authority().map_or("", |it| it.as_str());
         // Two attempts: the token may have expired, and the renewed one may be refused.
@@ -429,7 +429,7 @@ impl RegistryClientInner {
         digest: &Digest,
         answer: ManifestAnswer,
     ) -> Result<Arc<Manifest>, LookupError> {
-        let cell = self.manifests.cell(digest);
+        let cell = lock(&self.manifests).entry(digest.clone()).or_default().clone();
         let read = cell.get_or_try_init(|| async {
             let body = if let ManifestAnswer::Body(body) = answer {
                 body
@@ -452,8 +452,7 @@ impl RegistryClientInner {
 
     /// Returns whether a HEAD confirms a manifest; if it does not, a GET says why.
     async fn has_manifest(&self, image: &ImageRef, digest: &Digest) -> Result<bool, LookupError> {
-        let uri = self.uri(image, &format!("manifests/{digest}")).await?;
-        let head = self.ask(image, Method::HEAD, uri, &manifest_parser::accepted(), MOST).await?;
+        let head = self.head(image, &format!("manifests/{digest}")).await?;
         Ok(head.status == StatusCode::OK && digest_header(&head).as_ref() == Some(digest))
     }
 
@@ -464,7 +463,7 @@ impl RegistryClientInner {
         image: &ImageRef,
         digest: &Digest,
     ) -> Result<Arc<ParsedImageConfig>, LookupError> {
-        let cell = self.configs.cell(digest);
+        let cell = lock(&self.configs).entry(digest.clone()).or_default().clone();
         let read = cell.get_or_try_init(|| async {
             let stored = self.disk.get(image, digest).await.and_then(|text| serde_json::from_str(&text).ok());
             if let Some(stored) = stored.filter(ParsedImageConfig::is_complete) {
@@ -479,9 +478,7 @@ impl RegistryClientInner {
         });
         read.await.cloned()
     }
-}
 
-impl RegistryClientInner {
     /// Sends one `GET /v2/` without credentials. Any answer but a server error shows that the registry is up: most ask
     /// for a login here.
     pub(super) async fn ping(&self, host: &str) -> Result<(), LookupError> {

@@ -29,7 +29,6 @@ const USUAL: u64 = 1 << 30;
 /// bomb must not keep a processor busy for a minute.
 const RATIO: u64 = 100;
 
-/// The limits for reading an image's layers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LayerLimits {
     /// The compressed size of all layers together, in bytes.

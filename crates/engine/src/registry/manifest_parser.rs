@@ -36,7 +36,6 @@ pub(super) enum Manifest {
     Other,
 }
 
-/// The contents of an index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ParsedImageIndex {
     pub media_type: String,

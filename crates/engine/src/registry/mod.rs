@@ -31,7 +31,7 @@ mod url_downloader;
 mod test_server;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::sync::{OnceCell, OwnedSemaphorePermit, Semaphore};
@@ -50,6 +50,7 @@ pub use self::tls::RegistryTls;
 pub use self::url_downloader::UrlDownloader;
 use crate::credentials::{CredentialStore, RegistryCredential};
 pub use crate::http::Proxies;
+use crate::lock;
 use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::registry::{
     FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
@@ -71,8 +72,8 @@ struct RegistryClientInner {
     http: http::RegistryHttpClient,
     /// The lookups in flight, by host, repository, and tag or digest.
     looks: SingleFlight<ResolvedImage>,
-    abouts: SingleFlight<Arc<ImageInfo>>,
-    lists: SingleFlight<Arc<Tags>>,
+    abouts: SingleFlight<ImageInfo>,
+    lists: SingleFlight<Tags>,
     /// The semaphores that limit concurrent requests, by host.
     turns: Mutex<HashMap<String, Arc<Semaphore>>>,
     manifests: DigestCache<Manifest>,
@@ -88,20 +89,7 @@ struct RegistryClientInner {
 }
 
 /// A cache of parsed objects by digest. They never change, so each is read once.
-struct DigestCache<T>(Mutex<HashMap<Digest, CacheCell<T>>>);
-type CacheCell<T> = Arc<OnceCell<Arc<T>>>;
-
-impl<T> Default for DigestCache<T> {
-    fn default() -> Self {
-        Self(Mutex::default())
-    }
-}
-
-impl<T> DigestCache<T> {
-    fn cell(&self, digest: &Digest) -> CacheCell<T> {
-        lock(&self.0).entry(digest.clone()).or_default().clone()
-    }
-}
+type DigestCache<T> = Mutex<HashMap<Digest, Arc<OnceCell<Arc<T>>>>>;
 
 impl RegistryClient {
     /// Creates a client that uses the network, and trusts the system's root certificates and Docker's own per
@@ -111,7 +99,6 @@ impl RegistryClient {
         Self::over(RegistryTransport::Net(Arc::new(tls.with_policy(policy.clone()))), policy, credentials)
     }
 
-    /// Creates a client over `dial`.
     pub fn over(dial: RegistryTransport, policy: ConnectionPolicy, credentials: CredentialStore) -> Self {
         let http = http::RegistryHttpClient::new(dial, policy.limits.connect);
         let insecure = host_schemes::HostSchemes::read(policy.with_tls.clone());
@@ -139,7 +126,11 @@ impl RegistryClient {
     /// Concurrent lookups of the same reference share one request. Platforms are `None` only if the manifest names
     /// none; a failed request is an error, and can be retried.
     pub async fn look(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
-        self.mirrored(image, |image| self.look_at(image)).await
+        let look = |image: ImageRef| {
+            let inner = self.0.clone();
+            self.0.looks.join(key_of(&image), async move { inner.take_turn(&image.host, inner.learn(&image)).await })
+        };
+        self.mirrored(image, look).await
     }
 
     /// Returns the digest that a reference names, without a request that counts as a pull.
@@ -180,26 +171,18 @@ impl RegistryClient {
         hosts.map(|host| ImageRef { host: host.clone(), ..image.clone() }).collect()
     }
 
-    async fn look_at(&self, image: ImageRef) -> Result<ResolvedImage, LookupError> {
-        let inner = self.0.clone();
-        let key = format!("{}/{}@{}", image.host, image.path, image.wanted());
-        self.0.looks.join(key, || async move { inner.take_turn(&image.host, inner.learn(&image)).await }).await
-    }
-
     /// Describes an image: its index, its manifest and its configuration. Cached parts are not requested again.
     ///
     /// For an index, layers and configuration are those of its image for linux/amd64, else of its first image. A
     /// reference without a digest is resolved first.
     pub async fn image_info(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
-        self.mirrored(image, |image| self.image_info_at(image)).await
-    }
-
-    async fn image_info_at(&self, image: ImageRef) -> Result<ImageInfo, LookupError> {
-        let inner = self.0.clone();
-        let key = format!("{}/{}@{}", image.host, image.path, image.wanted());
-        let ask =
-            || async move { inner.take_turn(&image.host, async { inner.describe(&image).await.map(Arc::new) }).await };
-        self.0.abouts.join(key, ask).await.map(Arc::unwrap_or_clone)
+        let describe = |image: ImageRef| {
+            let inner = self.0.clone();
+            self.0
+                .abouts
+                .join(key_of(&image), async move { inner.take_turn(&image.host, inner.describe(&image)).await })
+        };
+        self.mirrored(image, describe).await
     }
 
     /// Lists the packages of an image, as its builder attached them.
@@ -215,14 +198,11 @@ impl RegistryClient {
 
     /// Lists the tags of a repository, over all pages up to a limit. Tag and digest of the reference are ignored.
     pub async fn tags(&self, image: &ImageRef) -> Result<Tags, LookupError> {
-        self.mirrored(image, |image| self.tags_at(image)).await
-    }
-
-    async fn tags_at(&self, image: ImageRef) -> Result<Tags, LookupError> {
-        let inner = self.0.clone();
-        let key = format!("{}/{}", image.host, image.path);
-        let ask = || async move { inner.list(&image).await.map(Arc::new) };
-        self.0.lists.join(key, ask).await.map(Arc::unwrap_or_clone)
+        let list = |image: ImageRef| {
+            let inner = self.0.clone();
+            self.0.lists.join(format!("{}/{}", image.host, image.path), async move { inner.list(&image).await })
+        };
+        self.mirrored(image, list).await
     }
 
     /// Lists the paths of an image's file system, with all layers applied, sorted. Nothing is stored: layers are
@@ -273,7 +253,6 @@ impl RegistryClient {
         self.0.http.is_unresolved(connection_policy::server_of(&image.host))
     }
 
-    /// Returns the credentials in use.
     pub fn credentials(&self) -> &CredentialStore {
         &self.0.credentials
     }
@@ -307,8 +286,8 @@ impl RegistryClientInner {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+fn key_of(image: &ImageRef) -> String {
+    format!("{}/{}@{}", image.host, image.path, image.wanted())
 }
 
 #[cfg(test)]

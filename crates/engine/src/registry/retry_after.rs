@@ -8,7 +8,7 @@ use http::{HeaderMap, StatusCode, header};
 use pinnace_core::registry::LookupError;
 use tokio::time::{Instant, sleep_until};
 
-use super::lock;
+use crate::lock;
 
 /// The longest pause that a lookup waits for; a longer one fails it at once.
 const WAITED: Duration = Duration::from_secs(4);

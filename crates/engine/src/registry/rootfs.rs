@@ -114,10 +114,7 @@ impl FileTree {
             return;
         }
         let (from, to) = (format!("{folder}\0"), format!("{folder}\u{1}"));
-        let inside: Vec<PathKey> = self.below.range(from..to).map(|(key, _)| key.clone()).collect();
-        for key in inside {
-            self.below.remove(&key);
-        }
+        self.below.extract_if(from..to, |_, _| true).for_each(drop);
     }
 
     /// Returns all paths, sorted.

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared, WeakShared};
 
-use super::lock;
+use crate::lock;
 use pinnace_core::registry::LookupError;
 
 type LookupFuture<T> = BoxFuture<'static, Result<T, LookupError>>;
@@ -21,18 +21,19 @@ impl<T: Clone> Default for SingleFlight<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SingleFlight<T> {
-    /// Returns the call in flight with this key, or starts one with `ask`.
-    pub fn join<F>(&self, key: String, ask: impl FnOnce() -> F) -> Shared<LookupFuture<T>>
-    where
-        F: Future<Output = Result<T, LookupError>> + Send + 'static,
-    {
+    /// Returns the call in flight with this key, or makes `ask` that call.
+    pub fn join(
+        &self,
+        key: String,
+        ask: impl Future<Output = Result<T, LookupError>> + Send + 'static,
+    ) -> Shared<LookupFuture<T>> {
         let mut flights = lock(&self.0);
         if let Some(flight) = flights.get(&key).and_then(WeakShared::upgrade) {
             return flight;
         }
-        let (all, landed, asking) = (self.0.clone(), key.clone(), ask());
+        let (all, landed) = (self.0.clone(), key.clone());
         let flight = async move {
-            let answer = asking.await;
+            let answer = ask.await;
             // Later callers start a new call.
             lock(&all).remove(&landed);
             answer
@@ -60,7 +61,7 @@ mod tests {
         let asked = Arc::new(AtomicUsize::new(0));
         let ask = |key: &str| {
             let asked = asked.clone();
-            flights.join(key.to_owned(), move || async move {
+            flights.join(key.to_owned(), async move {
                 tokio::task::yield_now().await;
                 Ok(asked.fetch_add(1, Ordering::SeqCst))
             })

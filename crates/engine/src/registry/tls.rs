@@ -10,9 +10,10 @@ use rustls::sign::CertifiedKey;
 use rustls::{ClientConfig, SignatureScheme};
 use tokio::task::spawn_blocking;
 
-use super::{ConnectionPolicy, lock};
+use super::ConnectionPolicy;
 use crate::docker::EndpointInputs;
 use crate::http::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};
+use crate::lock;
 
 /// The folder in which Docker keeps certificates, with a subfolder for each registry: `<host[:port]>/*.crt` are authorities,
 /// and `*.cert` with `*.key` is the client's (docs.docker.com, "Verify repository client with certificates").

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ::http::{HeaderValue, Request, StatusCode, Uri, header};
+use ::http::{HeaderValue, Request, Uri, header};
 use bytes::Bytes;
 use tokio::time::timeout;
 
@@ -52,7 +52,7 @@ impl UrlDownloader {
                 301 | 302 | 303 | 307 | 308 => answer.headers.get(header::LOCATION),
                 _ => None,
             };
-            let Some(to) = to else { return Err(refused(answer.status, &answer.body)) };
+            let Some(to) = to else { return Err(status_line(answer.status, &answer.body)) };
             let to = join(&uri, to).ok_or_else(|| "a redirect to an unusable address".to_owned())?;
             if uri.scheme_str() == Some("https") && to.scheme_str() == Some("http") {
                 let host = to.authority().map_or("", |it| it.as_str());
@@ -62,10 +62,6 @@ impl UrlDownloader {
         }
         Err(format!("more than {HOPS} redirects"))
     }
-}
-
-fn refused(status: StatusCode, body: &[u8]) -> String {
-    status_line(status, body)
 }
 
 /// Describes a fault for a URL that a person typed: the hint about the engine's insecure registries does not apply.

@@ -8,7 +8,7 @@
 mod built_in;
 
 use std::fs;
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::clock;
-use crate::private_files::private_folder;
+use crate::private_files::{private_folder, replace};
 use crate::registry::{RegistryTransport, UrlDownloader};
 use crate::text_files::{FileKind, read_text};
 use pinnace_core::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
@@ -84,7 +84,6 @@ impl Default for VersionManifestLoader {
 }
 
 impl VersionManifestLoader {
-    /// Makes a source with the compiled-in list.
     pub fn built_in(host: &str) -> Self {
         Self::of(VersionSource::BuiltIn, host)
     }
@@ -191,7 +190,10 @@ impl CachedVersionUrl {
         let manifest =
             VersionManifest::parse(&text, host, origin, Some(clock::now())).map_err(|error| told(error.to_string()))?;
         if let Some(path) = self.path().filter(|_| !self.keep.read_only) {
-            let kept = off_thread(move || write(&path, &text).map_err(|error| format!("{}: {error}", path.display())));
+            let kept = off_thread(move || {
+                let written = path.parent().map_or(Ok(()), private_folder).and_then(|()| replace(&path, &text));
+                written.map_err(|error| format!("{}: {error}", path.display()))
+            });
             if let Err(error) = kept.await {
                 tracing::warn!(%error, "the version manifest could not be kept on disk");
             }
@@ -225,18 +227,6 @@ impl CachedVersionUrl {
         let name = format!("version-manifest-cache-{hash}.json");
         self.keep.folder.as_ref().map(|folder| folder.join("manifests").join(name))
     }
-}
-
-/// Writes a file beside its place and renames it, so that the old one stays until the new one is complete.
-fn write(path: &Path, text: &str) -> io::Result<()> {
-    let folder = path.parent().unwrap_or(Path::new("."));
-    private_folder(folder)?;
-    // A `NamedTempFile` is created with mode 0600.
-    let mut file = tempfile::NamedTempFile::new_in(folder)?;
-    file.write_all(text.as_bytes())?;
-    file.as_file().sync_data()?;
-    file.persist(path).map_err(|error| error.error)?;
-    Ok(())
 }
 
 #[cfg(test)]

@@ -18,7 +18,6 @@ use pinnace_core::world::{ConnectionState, World};
 /// The number of the timeline's newest entries whose records are read.
 const NEWEST: usize = 60;
 
-/// A cluster that is followed.
 pub struct Follower<'a> {
     watch: ClusterWatch,
     news: mpsc::UnboundedReceiver<News>,

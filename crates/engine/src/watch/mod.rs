@@ -6,7 +6,7 @@ mod follower;
 pub use follower::Follower;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
@@ -19,6 +19,7 @@ use crate::execute::new_change;
 use crate::fact_lookup::Answer;
 use crate::identity;
 use crate::journal::LocalLogError;
+use crate::lock;
 use crate::observe::{OperatorAttention, observe};
 use pinnace_core::id::ServiceId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
@@ -35,7 +36,6 @@ const PING: Duration = Duration::from_secs(60);
 /// The interval while one of them does not answer.
 const PING_AFTER_FAILURE: Duration = Duration::from_secs(12);
 
-/// What a watch reports.
 #[derive(Debug)]
 pub enum News {
     /// Observations of the cluster, in order.
@@ -78,7 +78,7 @@ impl ClusterWatch {
             match &seen {
                 Observation::Engine(engine) => drop(told.send_replace(Some(engine.swarm.clone()))),
                 Observation::Silent(slot) => {
-                    still.lock().unwrap_or_else(PoisonError::into_inner).insert(slot.config.clone(), slot.index);
+                    lock(&still).insert(slot.config.clone(), slot.index);
                 }
                 _ => {}
             }
@@ -99,7 +99,7 @@ impl ClusterWatch {
 
     /// Reads the swarm again at once, and the version manifest when it is needed next.
     pub fn refresh(&self) {
-        self.cluster.forget_versions();
+        self.cluster.versions.forget();
         self.attend(|attention| attention.ask += 1);
     }
 
@@ -142,7 +142,7 @@ impl ClusterWatch {
                 }
             }
         });
-        if let Some(before) = self.pings.lock().unwrap_or_else(PoisonError::into_inner).replace(task) {
+        if let Some(before) = lock(&self.pings).replace(task) {
             before.abort();
         }
     }
@@ -172,7 +172,7 @@ impl ClusterWatch {
 
     /// Returns whether the owner of a slot showed no sign of life, and has not written it since.
     pub fn is_silent(&self, slot: &ChangeSlot) -> bool {
-        self.silent.lock().unwrap_or_else(PoisonError::into_inner).get(&slot.config) == Some(&slot.index)
+        lock(&self.silent).get(&slot.config) == Some(&slot.index)
     }
 
     /// Records that the cluster is not watched any more.

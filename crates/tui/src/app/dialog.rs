@@ -1,6 +1,5 @@
 //! The open dialog: opening it, its actions, typing into it, and drawing it.
 
-use crate::clipboard::copy_named;
 use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use ratatui::Frame;
@@ -10,7 +9,7 @@ use crate::action::Action;
 use crate::app::confirmation::{self, asks, take_name};
 use crate::app::input_line::{self, complete, help_with_filter, take_line};
 use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen, stack};
-use crate::clipboard::copy;
+use crate::clipboard::{copy, copy_named};
 use crate::config::Theme;
 use crate::dialogs::footer_input::FooterInput;
 use crate::dialogs::help::Help;
@@ -131,7 +130,7 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
             confirmation::carry_out(state, what, effects);
         }
         Some(Dialog::Detail(TextDialog { copy: Some(text), .. })) if action == Action::Copy => {
-            copy_named(&mut state.model, &text.clone(), effects);
+            copy_named(&mut state.model, &text.text, &text.what, "", effects);
         }
         Some(Dialog::Help(_) | Dialog::Detail(_)) => slide(state, action),
         Some(Dialog::Values(dialog)) => {

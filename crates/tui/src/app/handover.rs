@@ -50,7 +50,7 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     let text = Handover::new(one.title(), &one.world, None, period(state)).markdown(state.model.offset);
     let dialog = TextDialog::new(TITLE.to_owned(), text.lines().map(str::to_owned).collect());
     let copy = Copyable { what: "the report".to_owned(), text };
-    copy_named(&mut state.model, &copy, effects);
+    copy_named(&mut state.model, &copy.text, &copy.what, "", effects);
     state.handover = None;
     state.set_dialog(Some(Dialog::Detail(TextDialog { copy: Some(copy), ..dialog })));
 }

@@ -38,7 +38,7 @@ use self::remembered::RememberedLayout;
 use self::stack::{OpenScreen, carries_out, is_narrowed, leave};
 use self::update::DirtyFlags;
 use crate::action::{Action, KeyContext, is_motion, is_typing};
-use crate::clipboard::copied;
+use crate::clipboard::copy_named;
 use crate::config::{Config, Key};
 use crate::dialogs::footer_input::FooterInput;
 use crate::dialogs::image_picker::ImagePicker;
@@ -404,8 +404,7 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
                 state.set_dialog(Some(Dialog::Detail(TextDialog::new(title, lines))));
                 hint.insert_str(0, "merge it into the database's full spec; ");
             }
-            state.model.say(Severity::Info, format!("sent to the terminal's clipboard: {}", fix.describe()), hint);
-            effects.push(copied(&fix.text));
+            copy_named(&mut state.model, &fix.text, &fix.describe(), &hint, effects);
         }
     }
 }

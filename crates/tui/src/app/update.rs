@@ -122,6 +122,7 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
             _ => {}
         },
         Msg::Notice(notice) => state.model.note(notice),
+        Msg::CopyKept(path) => crate::clipboard::note_file(&mut state.model, &path),
     }
     effects
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
 use pinnace_core::name_list::plural;
+use pinnace_core::plan::Plan;
 use pinnace_core::recording::Recorder;
 use pinnace_core::registry::{Fact, FactQuery, Facts};
 use pinnace_core::settings::{Settings, WriteProtection};
@@ -230,6 +231,16 @@ impl ClusterState {
         }
     }
 
+    fn at_work_in(&self, group: &GroupKey) -> Option<&LocalChange> {
+        self.local_changes.iter().rfind(|local| local.plan.group == *group && local.is_at_work())
+    }
+
+    /// Returns the plan of a group's open change, if that is known.
+    pub(crate) fn open_plan(&self, group: &GroupKey) -> Option<&Plan> {
+        let in_journal = || Some(&self.world.history(group).unfinished()?.record.as_ref()?.plan);
+        self.at_work_in(group).map(|local| &*local.plan).or_else(in_journal)
+    }
+
     /// Returns the newest change of this console with this id.
     pub(crate) fn local_change(&mut self, id: &ChangeKey) -> Option<&mut LocalChange> {
         self.local_changes.iter_mut().rev().find(|local| local.is(id))
@@ -237,7 +248,7 @@ impl ClusterState {
 }
 
 /// The age from which a list of tags is loaded again when it is opened.
-const OLD_TAGS: Duration = Duration::from_secs(300);
+const OLD_TAGS: Duration = Duration::from_secs(15);
 
 /// The longest word for a state beside the name of a cluster, in cells.
 const SHORT: usize = 8;
@@ -261,8 +272,7 @@ fn is_old(facts: &Facts, image: &str, now: Time) -> bool {
 
 /// Returns the open change of a group: the one that this console runs, else an unfinished one in the journal.
 pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<ChangeKey> {
-    let mut newest_first = cluster.local_changes.iter().rev();
-    if let Some(local) = newest_first.find(|local| local.plan.group == *group && local.is_at_work()) {
+    if let Some(local) = cluster.at_work_in(group) {
         let id = local.change().map(|change| ChangeKey::Change(change.to_owned()));
         return Some(id.unwrap_or_else(|| ChangeKey::Plan(local.plan.id.clone())));
     }

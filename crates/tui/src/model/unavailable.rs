@@ -61,8 +61,6 @@ pub enum Unavailable {
     ReadOnly,
     /// A change that is not finished.
     Unfinished,
-    /// The group has an unfinished change of other services.
-    OtherChange,
     /// A change that has not begun yet.
     Starting,
     /// A change that has ended.
@@ -123,7 +121,6 @@ impl std::fmt::Display for Unavailable {
             Self::Stale => "the plan is incomplete or out of date",
             Self::ReadOnly => "this cluster is read-only here",
             Self::Unfinished => "the change is unfinished",
-            Self::OtherChange => "a change of other services in this group has to end first",
             Self::Starting => "the change has not begun yet",
             Self::Ended => "the change has ended",
             Self::NotDone => "the change did not succeed: nothing to make permanent",
@@ -144,7 +141,7 @@ impl Unavailable {
     pub(crate) fn remedies(&self) -> &'static [Action] {
         match self {
             Self::NoRollbackTarget | Self::AlreadyRolledBack(_) => &[Action::Candidates, Action::Pins],
-            Self::Gone | Self::OtherChange => &[Action::History],
+            Self::Gone => &[Action::History],
             Self::Asking | Self::ForeignChange => &[Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep],
             Self::Unfinished => &[Action::Open, Action::History],
             Self::Ended => &[Action::Rollback],

@@ -1,6 +1,5 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
-use pinnace_core::plan::ChangeRecord;
 use pinnace_core::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
@@ -31,19 +30,16 @@ use crate::screens::{Destination, Intent, LogSubject, Resolution};
 use crate::wrap::middle;
 
 /// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
-/// opens that change, whose screen has the same key. Only a hold is ended by the plan itself.
+/// opens that change, whose screen has the same key. A hold is ended by the plan itself. If the change is of other
+/// services, the key there would take those back, so the plan opens and waits.
 pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope): (GroupKey, Scope)) -> Resolution {
     let cluster = selection.cluster;
     let world = &model.clusters[cluster].world;
     let ends_hold = EndedHold::of(world, &group).is_some_and(|hold| !hold.is_all_of(world, &group, &scope));
-    if let Some(change) = open_change(model, cluster, &group).filter(|_| !ends_hold) {
-        // There the key would take back what was done to other services.
-        let record = world.history(&group).unfinished().and_then(|entry| entry.record.as_ref());
-        let is_of_others =
-            |record: &ChangeRecord| !record.plan.active().any(|(_, step)| scope.names(&step.member, &step.name));
-        if matches!(scope, Scope::Service(_)) && record.is_some_and(is_of_others) {
-            return Err(Unavailable::OtherChange);
-        }
+    let open = model.clusters[cluster].open_plan(&group);
+    let is_of_others = matches!(scope, Scope::Service(_))
+        && open.is_some_and(|plan| !plan.active().any(|(_, step)| scope.names(&step.member, &step.name)));
+    if let Some(change) = open_change(model, cluster, &group).filter(|_| !ends_hold && !is_of_others) {
         return Ok(change);
     }
     if group.kind == GroupKind::Nodes {

@@ -67,7 +67,7 @@ pub(crate) fn task_state<'a>(world: &World, task: &'a Task, ascii: bool) -> (&'s
         return ("?", "not known", StyleRole::Unknown);
     }
     let (sign, role) = self::task(task, ascii);
-    (sign, task.state.as_str(), role)
+    (sign, if task.is_stopping() { "stopping" } else { task.state.as_str() }, role)
 }
 
 /// Returns a task's symbol and role.
@@ -75,6 +75,7 @@ pub fn task(task: &Task, ascii: bool) -> (&'static str, StyleRole) {
     let (sign, plain, role) = match &task.state {
         TaskState::Failed | TaskState::Rejected => ("✖", "x", StyleRole::Failing),
         TaskState::Orphaned => ("▼", "v", StyleRole::Failing),
+        TaskState::Running if task.is_stopping() => ("◐", ">", StyleRole::Updating),
         TaskState::Running => ("●", "+", StyleRole::Ok),
         TaskState::Complete => ("✓", ".", StyleRole::Stopped),
         TaskState::Shutdown | TaskState::Remove => ("○", "o", StyleRole::Stopped),

@@ -21,7 +21,7 @@ use crate::wrap::{middle, width};
 /// The most earlier tasks of a slot that are listed, if they failed.
 const FAILED: usize = 2;
 
-/// Adds the newest task of each slot, and those before it that failed; the unhealthy ones first if there are many.
+/// Adds the newest task of each slot, and those before it that failed or still run; the unhealthy ones first if there are many.
 pub(crate) fn add_tasks(page: &mut DetailLines<'_>, model: &Model, (world, service): (&World, &Service), most: usize) {
     page.section("TASKS", if world.knows_history(&service.id) { "" } else { "reading the earlier ones …" });
     let (mut slot, mut earlier) = (None, 0);
@@ -30,7 +30,10 @@ pub(crate) fn add_tasks(page: &mut DetailLines<'_>, model: &Model, (world, servi
         let place = tasks::place(world, task);
         let is_newest = slot.as_ref() != Some(&place);
         (slot, earlier) = (Some(place), if is_newest { 0 } else { earlier + 1 });
-        if is_newest || (earlier <= FAILED && task.state.is_failure()) {
+        if is_newest
+            || (task.is_stopping() && task.state == TaskState::Running)
+            || (earlier <= FAILED && task.state.is_failure())
+        {
             listed.push((task, is_newest));
         }
     }
@@ -57,7 +60,7 @@ pub(crate) fn add_tasks(page: &mut DetailLines<'_>, model: &Model, (world, servi
 /// Adds a task with its slot, if that has a column, and its place: its state, and since when.
 pub(crate) fn add_task(page: &mut DetailLines<'_>, model: &Model, task: &Task, (slot, place): (Option<&str>, &str)) {
     let (sign, word, role) = symbols::task_state(model.world(), task, ascii(model));
-    let since = task.since.or(task.created).map(|at| ago(model, at)).unwrap_or_default();
+    let since = task.state_since().map(|at| ago(model, at)).unwrap_or_default();
     let mut pen = page.pen();
     if let Some(slot) = slot {
         pen.put(StyleRole::Dim, &format!("{slot:>2}")).gap(1);
@@ -130,7 +133,7 @@ pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset
     let mut lines = vec![
         format!("task      {}", task.id),
         format!("state     {} (desired: {})", task.state, task.desired),
-        format!("since     {}", time(task.since)),
+        format!("since     {}", time(task.state_since())),
         format!("created   {}", time(task.created)),
         format!("node      {}", tasks::host(world, task)),
         format!("image     {}", clean(&task.image)),
@@ -145,7 +148,7 @@ pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
     let copy = shell_command(one, task).map(|text| Copyable { what: "the command for a shell".to_owned(), text });
-    lines.extend(copy.iter().map(|copy| format!("shell     {}", copy.text)));
+    lines.push(format!("shell     {}", copy.as_ref().map_or("needs a running task", |copy| &copy.text)));
     TextDialog { copy, ..TextDialog::new(format!("task of {}", clean(service)), lines) }
 }
 

@@ -9,13 +9,8 @@ use crate::scripts::*;
 const REPOSITORY: &str = "r.example:5000/pg";
 
 /// The tags to type, with the finding about each once it is known.
-const TAGS: [(&str, &str); 5] = [
-    ("1", ""),
-    ("2", ""),
-    ("none", "error image-not-found"),
-    ("gone", "error image-not-found"),
-    ("arm", "error platform-missing"),
-];
+const TAGS: [(&str, &str); 5] =
+    [("1", ""), ("2", ""), ("none", "has no `none`"), ("gone", "has no `gone`"), ("arm", "linux/arm64")];
 
 /// A console on the pins of `storefront`, with the expected text.
 struct Typist {
@@ -203,13 +198,13 @@ async fn keys_are_painted_at_once_and_late_answers_stand_nowhere_else() {
         typist.pass(1000).await;
     }
     let below = typist.below("n1");
-    assert!(below.starts_with("error platform-missing: image \"r.example:5000/pg:arm\""), "{below}");
+    assert!(below.starts_with("error: image \"r.example:5000/pg:arm\""), "{below}");
     assert!(!typist.below("n2").contains("error"), "{}", typist.below("n2"));
     assert!(!typist.desk.text().contains("pg:none"), "{}", typist.desk.text());
     // An answer for a text that was no longer in the document is used at once when that text is typed again.
     typist.retag("n2", "none", 0).await;
     let below = typist.below("n2");
-    assert!(below.starts_with("error image-not-found: image \"r.example:5000/pg:none\""), "{below}");
+    assert!(below.starts_with("error: image \"r.example:5000/pg:none\""), "{below}");
 }
 
 /// A random number generator (xorshift); deterministic for a seed.

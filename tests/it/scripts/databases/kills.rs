@@ -23,7 +23,9 @@ async fn killed_at_every_write() {
                 None => pin(&second, "apply", tag, &options).await,
             };
             let context = format!("killed {at:?} write {nth} ({}): {said:?}", writes[nth - 1]);
-            assert_eq!((said.code == Some(0), tags(&swarm)), (code == 0, vec![end.to_owned(); 3]), "{context}");
+            // After its last write the change has ended, and there is nothing to resume.
+            let succeeded = said.code == Some(0) && !said.out.contains("has ended: failed");
+            assert_eq!((succeeded, tags(&swarm)), (code == 0, vec![end.to_owned(); 3]), "{context}");
             assert_eq!((harm(&swarm), jobs(&swarm).await), ((u64::from(code == 0), 0), 0), "{context}");
         }
     }

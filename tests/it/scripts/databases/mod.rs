@@ -54,7 +54,8 @@ impl Stack {
     /// Starts the swarm, with this member as the primary.
     fn led_by(self, primary: usize) -> Swarm {
         let mut text = nodes_and_registry(4);
-        for (tag, behaviour) in [("1", "run"), ("2", "run"), ("no-stream", "no-stream"), ("no-start", "exit:1")] {
+        let odd = [("no-stream", "no-stream"), ("no-start", "exit:1"), ("slow", "healthy-after:15")];
+        for (tag, behaviour) in [("1", "run"), ("2", "run")].into_iter().chain(odd) {
             let _ = writeln!(text, "[[image]]\nref = '{HUB}/patroni:{tag}'\nbehaviour = '{behaviour}'");
         }
         let _ = writeln!(text, "[[image]]\nref = '{HUB}/app:1'\n[[image]]\nref = '{HUB}/app:2'");

@@ -329,3 +329,34 @@ async fn there_and_back_in_the_console() {
     desk.wait("the end", 300, |text| text.contains("done") && tags(&swarm) == ["1"; 3]).await;
     assert_eq!(harm(&swarm), (2, 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_engines_monitor_period_is_not_held_against_a_member() {
+    let swarm = stack(Reach::Exec).led_by(1);
+    for member in MEMBERS {
+        meddle(&swarm, member, |spec| {
+            spec["UpdateConfig"] = json!({ "Parallelism": 1, "Monitor": 20_000_000_000_u64 });
+        });
+    }
+    let options = ["--ack", "--stuck", "10"];
+    pin(&swarm.at("node-1"), "apply", "2", &options).await.exit(0);
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
+
+    says(&pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1), "it does not stream");
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["2".to_owned(); 3], (1, 0)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_start_fails_an_update_but_no_way_back() {
+    let (swarm, options) = (stack(Reach::Exec).led_by(1), ["--ack", "--stuck", "10"]);
+    says(&pin(&swarm.at("node-1"), "apply", "slow", &options).await.exit(1), "its gate failed after 10 s");
+    // The start takes nearly all of the limit, and the member has it again to catch up.
+    pin(&swarm.at("node-1"), "apply", "slow", &["--ack", "--stuck", "17"]).await.exit(0);
+
+    pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1);
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["slow".to_owned(); 3], (1, 0)));
+
+    pin(&swarm.at("node-1"), "apply", "2", &options).await.exit(0);
+    swarm.at("node-1").run(&[&["rollback", "db"][..], &options].concat()).await.exit(0);
+    assert_eq!((tags(&swarm), harm(&swarm)), (vec!["slow".to_owned(); 3], (3, 0)));
+}

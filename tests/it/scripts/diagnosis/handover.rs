@@ -81,7 +81,7 @@ async fn the_report_has_what_the_next_one_must_know() {
     for (section, texts) in [
         ("wrong", &["shop_two: ", "3/4 tasks run"][..]),
         ("changed", &["files: 2, by ", "“@all”", "drain node-4"]),
-        ("rolled_back", &["one: crashes"]),
+        ("rolled_back", &["one: crashes", "; went back: shop_one"]),
         ("open", &["shop_web is held", "node node-4: drained", "disk", "shop_files: 2 lasts only if the stack file"]),
         ("unwatched", &[" to "]),
     ] {
@@ -97,15 +97,32 @@ async fn the_report_has_what_the_next_one_must_know() {
     let mut desk = Desk::open(&operator, (120, 60));
     desk.wait("the journal", 30, |text| text.contains("held")).await;
     desk.press("H");
-    // The notice has the length once the text is kept in a file.
-    desk.wait("the report, copied", 10, |text| text.contains("characters sent")).await;
+    desk.wait("the report, kept in a file", 10, |text| text.contains("also in ")).await;
     let shown = desk.text();
     assert!(
-        ["## Still open", "characters sent to the terminal's clipboard", "y copy the report"]
+        ["## Still open", "sent to the terminal's clipboard: the report", "y copy the report"]
             .iter()
             .all(|text| shown.contains(text)),
         "{shown}"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_deploys_by_others_push_no_change_out_of_the_report() {
+    let swarm = shop();
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "shop", "--pin", &format!("web={HUB}/app:2"), "--ack", "--reason=hotfix"]).await.exit(0);
+    for image in ["app:2", "app:1"].repeat(3) {
+        for service in ["shop_one", "shop_two", "shop_three", "shop_files"] {
+            swarm.deploy(service, image);
+        }
+        tokio::time::sleep(std::time::Duration::from_secs(120)).await;
+        operator.run(&["history"]).await.exit(0);
+    }
+    let text = operator.run(&["report"]).await.exit(0).out;
+    let items: Vec<&str> = text.lines().skip_while(|line| *line != "## What happened").skip(2).take(21).collect();
+    assert!(items[0].contains("“hotfix”") && items[19].contains("1 (was 2)"), "{text}");
+    assert_eq!(items[20], "- and 5 more; `pinnace report --json` has all");
 }
 
 #[tokio::test(start_paused = true)]
@@ -124,9 +141,11 @@ async fn the_end_of_an_activation_offers_to_spread_the_tasks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_rollback_key_does_not_lead_to_the_change_of_another_service() {
+async fn a_plan_waits_for_the_change_of_another_service() {
     let swarm = shop();
-    let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "shop", "--pin", &format!("one={HUB}/app:2"), "--ack"]).await.exit(0);
+    let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the fleet", 10, |text| text.contains("files")).await;
     desk.press("/");
     desk.type_in("shop_web");
@@ -135,9 +154,15 @@ async fn the_rollback_key_does_not_lead_to_the_change_of_another_service() {
     desk.press("a");
     desk.wait("the rollout", 30, |text| text.contains("◐ starting")).await;
     desk.press("esc esc /");
-    desk.type_in("shop_files");
+    desk.type_in("shop_one");
     desk.press("enter G");
-    desk.pass(2000, |_| ()).await;
+    desk.wait("the way back", 10, |text| text.contains("R ")).await;
     desk.press("R");
-    assert!(desk.text().contains("a change of other services in this group has to end first"), "{}", desk.text());
+    let is_plan = |text: &str| text.contains("Roll back shop_one");
+    // The key was quicker than the journal.
+    desk.wait("the stale plan", 10, |text| is_plan(text) && text.contains("is newer than the plan")).await;
+    desk.press("ctrl-r");
+    desk.wait("the blocked plan", 10, |text| is_plan(text) && text.contains("wait for its end")).await;
+    desk.wait("the free plan", 120, |text| is_plan(text) && !text.contains("wait for its end")).await;
+    desk.wait("its key", 10, |text| text.contains("a apply")).await;
 }

@@ -267,6 +267,7 @@ fn no_finding_is_left_out() {
         Code::DatabaseReplicas,
         Code::SharedStorage,
         Code::DatabaseStartFirst,
+        Code::DatabaseSlowStop,
         Code::OtherEdit,
         Code::NotTheImage,
         Code::SecretMissing,

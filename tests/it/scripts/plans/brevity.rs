@@ -99,3 +99,15 @@ fn verbs_print_short_lines_and_the_rest_when_asked() {
     let long = machine.says("pinnace apply shop_b --pin $A:2 --settle 0 --verbose", 0, "shop_b: starting …").out;
     assert!(ROUTINE.iter().all(|note| long.split_whitespace().collect::<Vec<_>>().join(" ").contains(note)), "{long}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_has_ended_says_why_it_has_no_shell() {
+    let swarm = swarm("");
+    let mut desk = plan(&swarm, "d").await;
+    desk.press("a");
+    desk.wait("the end", 120, |text| text.contains("Done")).await;
+    desk.press("esc enter");
+    desk.wait("the tasks", 10, |text| text.contains("shutdown")).await;
+    desk.press("G y");
+    assert!(desk.text().contains("a shell needs a running task"), "{}", desk.text());
+}

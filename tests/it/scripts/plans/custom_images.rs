@@ -215,7 +215,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     desk.press("ctrl-home");
     desk.type_in(&body(Some(&image), None));
     desk.wait("the error under its line", 10, |text| text.contains("draft, not applied · 1 error")).await;
-    assert_eq!(desk.text().matches("error image-not-found").count(), 1);
+    assert_eq!(desk.text().matches("error: image").count(), 1);
     desk.press("esc P");
     desk.wait("the blocked plan", 10, |text| text.contains("nothing to apply: errors block 3 services")).await;
     desk.press("a");

@@ -72,6 +72,66 @@ async fn no_plan_replaces_a_database_start_first() {
     }
 }
 
+/// Returns a swarm whose database does not stop until it is killed after so many seconds.
+fn slow_to_stop(seconds: u64) -> Swarm {
+    let image = format!("[[image]]\nref = '{HUB}/postgres:16.2'\nbehaviour = 'stubborn'\n");
+    let grace = format!("[service.spec.TaskTemplate.ContainerSpec]\nStopGracePeriod = {seconds}_000_000_000\n");
+    swarm(&(image + &database("data", "stop-first").replace("16.3", "16.2") + &grace))
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_that_may_stop_later_than_docker_waits_is_warned_of() {
+    let (pin, warning) = (format!("{HUB}/postgres:16.4"), "warning database-slow-stop");
+    let apply = ["apply", "db", "--pin", &pin, "--settle", "0"];
+    assert!(!slow_to_stop(50).at("node-1").run(&apply).await.exit(0).has(warning));
+
+    let swarm = slow_to_stop(90);
+    let (operator, most) = (swarm.at("node-1"), most_servers(&swarm));
+    for verb in [&apply[..], &["redeploy", "db"]] {
+        let said = operator.run(verb).await.exit(3);
+        assert!(said.has(warning) && said.has("`pinnace scale db=0`"), "{said:?}");
+    }
+    for verb in [&["scale", "db=0", "--ack"][..], &apply, &["scale", "db=1", "--ack", "--settle", "0"]] {
+        assert!(!operator.run(verb).await.exit(0).has(warning));
+    }
+    assert_eq!((most.load(Ordering::SeqCst), &swarm.tasks(&["db"]).await[0].2), (1, &swarm.image("postgres:16.4").1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_is_not_done_while_two_servers_run_and_says_that_they_did() {
+    let swarm = slow_to_stop(90);
+    let (operator, pin) = (swarm.at("node-1"), format!("{HUB}/postgres:16.4"));
+    let said = operator.run(&["apply", "db", "--pin", &pin, "--settle", "0", "--ack"]).await.exit(0);
+    let most = most_servers(&swarm);
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(most.load(Ordering::SeqCst), 1);
+    assert!(said.has("the new server started while the old one still ran on node-1"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_task_that_is_slow_to_stop_is_shown_until_it_has_ended() {
+    let is_stopping = |text: &str| text.contains("stopping");
+    for (keys, replicas) in [("", 0), ("enter", 0), ("", 1), ("d a", 1)] {
+        let swarm = slow_to_stop(50);
+        let mut desk = Desk::open(&swarm.at("node-1"), (120, 40));
+        desk_at(&mut desk, "db").await;
+        if keys == "d a" {
+            desk.press("d");
+            desk.wait("the plan", 10, |text| text.contains("a apply")).await;
+            desk.press("a");
+        } else {
+            desk.press(keys);
+            meddle(&swarm, "db", |spec| {
+                spec["Mode"]["Replicated"]["Replicas"] = json!(replicas);
+                spec["TaskTemplate"]["ForceUpdate"] = json!(replicas);
+            });
+        }
+        desk.wait("the task that stops", 10, is_stopping).await;
+        desk.pass(35_000, |desk| assert!(is_stopping(&desk.text()), "{}", desk.text())).await;
+        desk.wait("its end", 30, |text| !is_stopping(text)).await;
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn stop_first_holds_on_every_way_back() {
     let swarm = swarm(&database("data", "start-first"));

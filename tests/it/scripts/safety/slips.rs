@@ -128,7 +128,7 @@ async fn the_editor_refuses_a_second_name() {
     desk.wait("the pins", 10, |text| text.contains("[service.shop_a]")).await;
     desk.press("ctrl-home");
     desk.type_in(&format!("[service.a]\nimage = '{ONE}'\n"));
-    desk.wait("the error at its line", 10, |text| text.contains("error pin-shadowed")).await;
+    desk.wait("the error at its line", 10, |text| text.contains("error: it is pinned twice")).await;
 }
 
 #[tokio::test(start_paused = true)]

@@ -36,8 +36,7 @@ pub(crate) fn has_finished(service: &Service, tasks: &[Task]) -> bool {
 pub fn is_paused_by_its_end(service: &Service, tasks: &[Task]) -> bool {
     let is_done = |task: &Task| {
         matches!(task.state, TaskState::Running | TaskState::Complete)
-            && task.image == service.image()
-            && task.places.force_count() == service.places.force_count()
+            && service.is_up_to_date(task)
             && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
     };
     service.is_rollout_paused()

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 pub use spec::DatabaseSpec;
 
+use super::entries;
 use crate::id::ServiceId;
 use crate::image_tag::Version;
 use crate::sanitize::clean;
@@ -73,10 +74,6 @@ pub struct Answers<'a> {
 
 fn text(value: &Value) -> String {
     value.as_str().map(clean).unwrap_or_default()
-}
-
-fn entries(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Returns whether a task with this status may still change something.

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Member, MemberService, MemberState, PatroniCluster, Source, Survey};
+use crate::databases::entries;
 use crate::id::NodeId;
 use crate::sanitize::clean;
 use crate::time::Time;
@@ -121,10 +122,6 @@ impl Seen {
         };
         [entry["name"].as_str(), entry["host"].as_str(), api].into_iter().flatten().any(is_own)
     }
-}
-
-fn entries(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Sorts what was seen into clusters. A silent member belongs to the cluster that lists it, else to that with the most similar name.

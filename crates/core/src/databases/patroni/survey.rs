@@ -68,7 +68,6 @@ pub enum MemberState {
     Unknown,
 }
 
-/// A member of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct Member {
@@ -100,7 +99,6 @@ pub struct Member {
 }
 
 impl Survey {
-    /// Returns a service as a member, with its cluster.
     pub fn find(&self, service: &ServiceId) -> Option<(&PatroniCluster, &Member)> {
         self.clusters.iter().find_map(|cluster| Some((cluster, cluster.member(service)?)))
     }
@@ -125,7 +123,6 @@ impl PatroniCluster {
         self.members.iter().find(|member| member.is(service))
     }
 
-    /// Returns the member that works as the primary.
     pub fn primary(&self) -> Option<&Member> {
         self.members.iter().find(|member| member.is_primary())
     }

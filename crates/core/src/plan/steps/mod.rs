@@ -47,7 +47,6 @@ pub struct Step {
     pub remarks: Vec<remark::Remark>,
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
-    /// What the step does.
     pub kind: StepKind,
     /// The rules for the members of Patroni clusters that it stops.
     pub members: Vec<MemberRule>,
@@ -288,7 +287,6 @@ impl Step {
         self.described().target()
     }
 
-    /// Returns whether the step acts on this service.
     pub fn is_on(&self, service: &ServiceId) -> bool {
         self.target() == Target::Service(service)
     }

@@ -15,7 +15,6 @@ use crate::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest}
 use crate::release::{Place, Release, Shape};
 use crate::time::Time;
 
-/// The input for a list of candidates.
 #[derive(Clone, Copy, Debug)]
 pub struct CandidateInput<'a> {
     /// The repository as written: `ghcr.io/pgedge/pgedge-postgres`.
@@ -45,9 +44,7 @@ pub struct TagCandidate {
     pub tag: String,
     /// The other tags for the same image.
     pub also: Vec<String>,
-    /// The image's digest, if known.
     pub digest: Option<Digest>,
-    /// The build time, if known.
     pub created: Option<Time>,
     /// An estimate whether the tag can move, with its reason.
     pub constancy: TagMutability,
@@ -204,13 +201,9 @@ fn gathered(rows: impl Iterator<Item = TagCandidate>) -> Vec<TagCandidate> {
     let mut found: Vec<TagCandidate> = Vec::new();
     let mut known: BTreeMap<String, usize> = BTreeMap::new();
     for row in rows {
-        let same = row.by_digest().map(|key| (known.get(&key).copied(), key));
-        match same {
-            Some((Some(at), _)) => join(&mut found[at], row),
-            Some((None, key)) => {
-                known.insert(key, found.len());
-                found.push(row);
-            }
+        let at = row.by_digest().map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
+        match found.get_mut(at) {
+            Some(first) => join(first, row),
             None => found.push(row),
         }
     }
@@ -256,7 +249,6 @@ pub struct ProposedImage {
     pub label: String,
     /// True if the image is for a newer version than the requested one.
     pub newer: bool,
-    /// The release state of the image: stable or under development.
     pub stability: Stability,
 }
 
@@ -298,7 +290,7 @@ fn postgres<'m>(manifest: &'m VersionManifest, wish: &ProposalInput<'_>) -> Vers
     let Some(version) = version.or_else(|| Version::parse(&running()?.version)) else { return (None, Vec::new()) };
     let spock = wish.spock.and_then(Version::parse).or_else(|| tag.map(|tag| tag.spock));
     let spock = spock.or_else(|| Version::parse(running()?.spock.as_deref()?));
-    let entries = manifest.components.get(POSTGRES).map_or(&[][..], Vec::as_slice);
+    let entries = manifest.of(POSTGRES);
     let mut of_version = entries.iter().filter(|entry| Version::parse(&entry.version).as_ref() == Some(&version));
     // A tag is more precise about Spock than the manifest's keys: 5.0.6 is looked up as 5.
     let fits = |entry: &&VersionEntry| {
@@ -310,16 +302,12 @@ fn postgres<'m>(manifest: &'m VersionManifest, wish: &ProposalInput<'_>) -> Vers
 
 fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInput<'_>) -> VersionMatches<'m> {
     let Some(image) = wish.runs else { return (None, Vec::new()) };
-    let entries = manifest.components.get(component).map_or(&[][..], Vec::as_slice);
+    let entries = manifest.of(component);
     let listed = manifest.of_image(image).filter(|(name, _)| *name == component).map(|(_, entry)| &entry.version);
     let version = listed.and_then(|version| Version::parse(version));
     let Some(version) = version.or_else(|| leading(image.tag.as_deref()?)) else { return (None, Vec::new()) };
     let asked = entries.iter().rfind(|entry| Version::parse(&entry.version).as_ref() == Some(&version));
-    let stable = entries.iter().filter(|entry| entry.stability == Stability::Stable);
-    let newer = stable.filter_map(|entry| Some((Version::parse(&entry.version)?, entry)));
-    let mut newer: Vec<_> = newer.filter(|(it, _)| it.major() == version.major() && *it > version).collect();
-    newer.sort_by_key(|(version, _)| Reverse(version.clone()));
-    (asked, newer.into_iter().map(|(_, entry)| entry).collect())
+    (asked, manifest.newer_of(component, &version, None))
 }
 
 /// The family and major version of the running tag, which decide the order.
@@ -340,7 +328,6 @@ fn major(tag: &str) -> Option<u64> {
     leading(tag).map(|version| version.major())
 }
 
-/// The sort key of a tag.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TagRank<'a> {
     /// A proposal of the version manifest, by its position there.
@@ -395,7 +382,7 @@ impl<'a> TagRank<'a> {
 }
 
 /// A text in natural order: numbers compare as numbers, so `17.10` comes after `17.9`, and `v2` compares as `2`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct NaturalOrder<'a>(pub &'a str);
 
 impl NaturalOrder<'_> {
@@ -430,14 +417,6 @@ impl PartialOrd for NaturalOrder<'_> {
         Some(self.cmp(other))
     }
 }
-
-impl PartialEq for NaturalOrder<'_> {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
-    }
-}
-
-impl Eq for NaturalOrder<'_> {}
 
 #[cfg(test)]
 mod tests {

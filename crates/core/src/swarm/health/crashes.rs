@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde_json::Value;
-
 use super::{HealthInput, LOOP_WINDOW};
 use crate::size::memory;
-use crate::swarm::task::TaskSlotKey;
-use crate::swarm::{EditableFields, HealthCheck, RestartCondition, Service, Task, TaskState};
+use crate::swarm::task::{TaskSlotKey, slot_key};
+use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::time::{Time, span};
 
 /// The newest crashes of a service: tasks with its present image and template that ended on their own, although the
@@ -38,7 +36,6 @@ pub struct CrashSeries {
 /// By how much the times between crashes may differ, however short they are: a start takes longer on a busy node.
 const JITTER: Duration = Duration::from_secs(10);
 
-/// A number of crashes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CrashCount {
     /// The number that is known.
@@ -137,12 +134,7 @@ impl CrashSeries {
 pub(super) fn is_current(service: &Service, task: &Task) -> bool {
     task.image == service.image()
         && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
-        && forced(&task.places) == forced(&service.places)
-}
-
-/// Returns the force counter of a spec.
-fn forced(fields: &EditableFields) -> u64 {
-    fields.force.value.as_ref().and_then(Value::as_u64).unwrap_or(0)
+        && task.places.force_count() == service.places.force_count()
 }
 
 /// Returns whether a task ended on its own, although the swarm wanted it to run.
@@ -186,10 +178,11 @@ impl HealthInput<'_> {
         // Another image or template between two crashes ended the first series.
         let mut replaced: BTreeMap<TaskSlotKey<'_>, Option<Time>> = BTreeMap::new();
         for other in self.tasks.iter().filter(|task| !self.is_current(task)) {
-            let newest = replaced.entry(self.slot(other)).or_default();
+            let newest = replaced.entry(slot_key(self.service, other)).or_default();
             *newest = (*newest).max(other.created);
         }
-        let is_later = |task: &&Task| replaced.get(&self.slot(task)).is_none_or(|other| task.created >= *other);
+        let is_later =
+            |task: &&Task| replaced.get(&slot_key(self.service, task)).is_none_or(|other| task.created >= *other);
         let crashes = || self.tasks.iter().filter(|task| is_crash(self.service, task)).filter(is_later);
         let newest = crashes().max_by_key(|task| task.since)?;
         let last = newest.since?;
@@ -197,7 +190,7 @@ impl HealthInput<'_> {
         let (mut first, mut exits) = (last, BTreeSet::new());
         for task in crashes() {
             let Some(since) = task.since.filter(|since| last.since(*since) < LOOP_WINDOW) else { continue };
-            places.entry(self.slot(task)).or_default().push(since);
+            places.entry(slot_key(self.service, task)).or_default().push(since);
             // A task that ran for days before its end says nothing about the length of the series.
             let start = task.created.filter(|created| since.since(*created) < LOOP_WINDOW);
             first = first.min(start.unwrap_or(since)).min(since);

@@ -53,12 +53,8 @@ impl HealthInput<'_> {
         let ended = self.newest_per_slot().filter_map(|task| Some((task, self.server_sign(task)?)));
         let (task, sign) = ended.max_by_key(|(task, _)| task.since)?;
         let condition = &self.service.restart;
-        Some(TaskError {
-            text: format!("ended with exit code 0, and is not restarted (restart condition {condition}); {sign}"),
-            node: task.node.clone(),
-            at: task.since,
-            image: task.image.to_string(),
-        })
+        let text = format!("ended with exit code 0, and is not restarted (restart condition {condition}); {sign}");
+        Some(TaskError::of(task, text))
     }
 
     /// Returns why the swarm no longer starts a task that ended with exit code 0: the engine has no error for that.
@@ -67,12 +63,8 @@ impl HealthInput<'_> {
         let limit = task.restart_limit.as_ref()?;
         let restarts = if limit.attempts == 1 { "restart" } else { "restarts" };
         let within = if limit.window.is_zero() { String::new() } else { format!(" in {}", span(limit.window)) };
-        Some(TaskError {
-            text: format!("ended with exit code 0, and used up its {} {restarts}{within}", limit.attempts),
-            node: task.node.clone(),
-            at: task.since,
-            image: task.image.to_string(),
-        })
+        let text = format!("ended with exit code 0, and used up its {} {restarts}{within}", limit.attempts);
+        Some(TaskError::of(task, text))
     }
 
     /// Returns the newest task of a slot that ended, if it ended with exit code 0 and at most its successor is about to start.

@@ -33,15 +33,16 @@ impl<'a> Constraint<'a> {
 /// Returns whether a node satisfies a constraint. A key that the engine does not know fits no node.
 pub(super) fn holds(node: &Node, constraint: &str) -> bool {
     let Some(Constraint { key, equal, value }) = Constraint::parse(constraint) else { return false };
-    let Some(actual) = value_on(node, constraint) else { return false };
+    let Some(actual) = compared_value(node, constraint) else { return false };
     if key.eq_ignore_ascii_case("node.ip") {
         return address_holds(actual, value, equal);
     }
     (actual.to_lowercase() == value.to_lowercase()) == equal
 }
 
-/// Returns the value that a node has for the key of a constraint; `None` for a key that the engine does not know.
-pub(super) fn value_on<'a>(node: &'a Node, constraint: &str) -> Option<&'a str> {
+/// Returns the value that a node has for the key of a constraint: empty if it lacks the label, `None` for a key that the
+/// engine does not know.
+pub(crate) fn compared_value<'a>(node: &'a Node, constraint: &str) -> Option<&'a str> {
     let key = Constraint::parse(constraint)?.key;
     let lower = key.to_lowercase();
     Some(match lower.as_str() {

@@ -14,16 +14,12 @@ use serde_json::Value;
 use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
 use crate::id::{NodeId, ServiceId};
 
+pub(crate) use constraint::compared_value;
 pub use resources::{EnginePlugin, HostModePort, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};
 
 /// Returns the nodes that satisfy a service's constraints, ready or not.
 pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) -> Vec<&'a Node> {
-    nodes.filter(|node| unsatisfied(node, &service.constraints).is_none()).collect()
-}
-
-/// Returns the first constraint that a node does not satisfy.
-fn unsatisfied<'a>(node: &Node, constraints: &'a [String]) -> Option<&'a String> {
-    constraints.iter().find(|constraint| !constraint::holds(node, constraint))
+    nodes.filter(|node| service.constraints.iter().all(|text| constraint::holds(node, text))).collect()
 }
 
 /// Returns the constraints of a service that no node satisfies, each with the spelling that a node does satisfy, if
@@ -32,12 +28,6 @@ pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<NodeId, Node
     let fits_none = |constraint: &&String| !nodes.values().any(|node| constraint::holds(node, constraint));
     let spelled = |constraint: &'a String| (constraint.as_str(), constraint::spelling(constraint, nodes.values()));
     service.constraints.iter().filter(fits_none).map(spelled).collect()
-}
-
-/// Returns the value that a node has for the key of a constraint: empty if it lacks the label, `None` for a key that the
-/// engine does not know.
-pub(crate) fn compared_value<'a>(node: &'a Node, constraint: &str) -> Option<&'a str> {
-    constraint::value_on(node, constraint)
 }
 
 /// Returns the platforms in a spec, `os/architecture` each; empty if it admits every node.
@@ -281,8 +271,7 @@ impl<'a> NodeLoads<'a> {
 
     /// Returns the number of a service's tasks on a node that count towards its maximum.
     pub(crate) fn present(&self, node: &Node, service: &Service, own: OwnTasks) -> u64 {
-        let mine = self.0.get(&node.id).and_then(|load| load.services.get(&service.id));
-        if own == OwnTasks::Stay { mine.map_or(0, |mine| mine.tasks) } else { 0 }
+        if own == OwnTasks::Stay { self.tasks(node, service) } else { 0 }
     }
 }
 
@@ -351,8 +340,7 @@ impl NodeLoads<'_> {
         let demand = others.iter().filter(shares_port).count() as u128;
         scarce.push(Scarcity { demand, blocks: vec![1; nodes.len()] });
         if needs.max_per_node > 0 {
-            let present = |node: &Node| load(node).services.get(&service.id).map_or(0, |own| own.tasks);
-            let free = |node: &&Node| u128::from(needs.max_per_node.saturating_sub(present(node)));
+            let free = |node: &&Node| u128::from(needs.max_per_node.saturating_sub(self.tasks(node, service)));
             let demand = others.iter().filter(|other| other.id == service.id).count() as u128;
             scarce.push(Scarcity { demand, blocks: nodes.iter().map(free).collect() });
         }

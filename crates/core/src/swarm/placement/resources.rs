@@ -47,7 +47,6 @@ impl Resources {
         [(ResourceKind::Cpu, self.nano_cpus), (ResourceKind::Memory, self.memory)].into_iter().chain(generic)
     }
 
-    /// Returns the amount of a resource.
     pub(crate) fn of(&self, kind: &ResourceKind) -> u64 {
         match kind {
             ResourceKind::Cpu => self.nano_cpus,
@@ -113,7 +112,6 @@ impl ResourceKind {
     }
 }
 
-/// A resource that a node has too little of.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shortage {
     pub kind: ResourceKind,

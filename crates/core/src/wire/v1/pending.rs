@@ -148,7 +148,6 @@ pub struct WhyMissingTasks {
 }
 
 impl WhyNode {
-    /// Makes the output for a node from its report.
     pub fn new(hostname: &str, report: &NodeReport) -> Self {
         let on_node =
             |service: &String, node: Option<&String>| WhyMovedTask { service: service.clone(), node: node.cloned() };

@@ -117,6 +117,8 @@ pub(in crate::docker) struct TaskDecoder<'a> {
     texts: HashMap<&'a str, ArcStr>,
     /// The ids of the services, which their tasks share.
     services: HashMap<String, ServiceId>,
+    /// Likewise those of the nodes.
+    nodes: HashMap<Cow<'a, str>, NodeId>,
 }
 
 /// What a task's template says.
@@ -150,7 +152,13 @@ impl TaskTemplate {
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
     pub(in crate::docker) fn new(with_rest: bool) -> Self {
-        Self { with_rest, templates: HashMap::new(), texts: HashMap::new(), services: HashMap::new() }
+        Self {
+            with_rest,
+            templates: HashMap::new(),
+            texts: HashMap::new(),
+            services: HashMap::new(),
+            nodes: HashMap::new(),
+        }
     }
 
     /// Reads a task; `None` if it is unreadable.
@@ -163,11 +171,12 @@ impl<'a> TaskDecoder<'a> {
         let state = TaskState::from(clean(&status.state.text()));
         let container: Option<ContainerStatusJson<'a>> = status.container_status.read();
         let created = body.created_at.time();
+        let node = self.nodes.entry(body.node.text()).or_insert_with_key(|id| NodeId::from(&**id));
         Some(Task {
             id: body.id?,
             service: self.services.entry(body.service).or_insert_with_key(|id| id.as_str().into()).clone(),
             slot: body.slot.read().filter(|slot| *slot > 0),
-            node: Some(NodeId::from(&*body.node.text())).filter(|node| !node.is_empty()),
+            node: Some(node.clone()).filter(|node| !node.is_empty()),
             image,
             places,
             reserved,

@@ -27,7 +27,6 @@ const LOOK: Duration = Duration::from_secs(1);
 /// How often a request is sent whose answer got lost.
 const POSTS: u32 = 3;
 
-/// How a request ended.
 enum Outcome {
     Completed,
     /// The steps get this state, for this reason.
@@ -67,9 +66,7 @@ async fn forward(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usiz
     let mut known = (run.state_of(first) == StepState::Untouched).then(BTreeSet::new);
     if let Some(known) = &mut known {
         for image in steps.iter().filter_map(|(_, step)| step.image()) {
-            known.extend(
-                service::tasks(&run.cluster.docker, &image.service).await.into_iter().flatten().map(|task| task.id),
-            );
+            known.extend(run.cluster.docker.tasks_of(&image.service).await.into_iter().flatten().map(|task| task.id));
         }
     }
     let places: Vec<usize> = steps.iter().map(|(at, _)| *at).collect();
@@ -219,10 +216,7 @@ async fn verify(
                 run.mark(at, StepState::Failed, None).await?;
                 continue;
             }
-            run.emit(ChangeEventKind::Noted {
-                unit: at,
-                text: format!("the control plane chose {}", clean(now.image())),
-            });
+            run.note(at, format!("the control plane chose {}", clean(now.image())));
             (image.to, image.edits) = (SpecImage::new(now.image()), Vec::new());
         }
         watched.push((at, step));
@@ -252,7 +246,7 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
     };
     let notes = cancelled.await.err().map(|why| format!("its task may go on: {why}")).into_iter();
     for text in notes.chain([spec_stays(&request.database)]) {
-        run.emit(ChangeEventKind::Noted { unit: *first, text });
+        run.note(*first, text);
     }
     for (at, step) in &steps {
         match step.image().filter(|image| !image.edits.is_empty()) {

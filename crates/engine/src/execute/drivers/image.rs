@@ -33,6 +33,7 @@ pub(super) struct ImageMemory {
     member: super::members::GateMemory,
     probe: super::probe::ProbeMemory,
     hold: super::canary::HoldMemory,
+    has_told_of_two_servers: bool,
 }
 
 impl SpecEditor for ImageStep {
@@ -80,7 +81,7 @@ impl SpecEditor for ImageStep {
             )));
         }
         let text = format!("its image could not be verified again: {}", refusal.cause);
-        run.emit(ChangeEventKind::Noted { unit: at, text });
+        run.note(at, text);
         Ok(None)
     }
 
@@ -125,7 +126,7 @@ impl SpecEditor for ImageStep {
 
     fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
         let (member, probe, hold) = Default::default();
-        ImageMemory { service: ServiceMemory::new(known), member, probe, hold }
+        ImageMemory { service: ServiceMemory::new(known), member, probe, hold, has_told_of_two_servers: false }
     }
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ImageMemory) -> Option<WatchEnd> {
@@ -190,6 +191,9 @@ async fn judge(
     let look = memory.service.take_in(watch, seen, aim);
     let canary = step.care.canary.filter(|_| direction == Direction::Forward && run.progress.hold(at).stands());
     let verdict = canary.map_or_else(|| assess_image(&look), |canary| assess_canary(&look, canary.tasks));
+    if let Some(host) = look.second_server().filter(|_| !std::mem::replace(&mut memory.has_told_of_two_servers, true)) {
+        watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));
+    }
     let is_in = |task: &Task, states: &[TaskState]| task.desired == TaskState::Running && states.contains(&task.state);
     let has_started =
         look.tasks.iter().any(|task| is_in(task, &[TaskState::Starting, TaskState::Running]) && look.is_fresh(task));
@@ -212,7 +216,7 @@ async fn find_copy(
 ) -> Result<SourceSpec, Problem> {
     let hint = "deploy that revision again; `pinnace history SERVICE` (`B`) lists what is left";
     let gone = || Problem::new("not started: the engine's copy of the revision is gone", hint);
-    service::patiently(|| docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
+    service::patiently("its tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
 /// Returns why no node can run a new task: the update would only stop the old one.

@@ -25,7 +25,6 @@ const FIRST_PATIENCE: Duration = Duration::from_secs(12);
 /// The time for which a switchover of an earlier owner may still take effect.
 const IN_FLIGHT: Duration = Duration::from_secs(15);
 
-/// The result of clearing the way.
 pub(super) enum Clearance {
     Clear,
     Refused(Problem),
@@ -36,7 +35,7 @@ pub(super) enum Clearance {
 /// What the gate of a member remembers.
 #[derive(Default)]
 pub(super) struct GateMemory {
-    /// Since when the member runs and makes no progress.
+    /// Since when the member makes no progress: it has the limit once to start, and once more to catch up.
     since: Option<Duration>,
     /// The primary's position at the last look, and the member's.
     mark: Option<u64>,
@@ -82,9 +81,13 @@ impl ChangeRun {
         rules.filter(|(_, service)| is_peer(service)).map(|(at, service)| (at, service.clone())).collect()
     }
 
+    fn goes_back(&self, turn: Turn<'_>) -> bool {
+        turn.direction == Direction::Back || self.record.plan.is_rollback()
+    }
+
     fn situation(&self, turn: Turn<'_>, rule: &MemberRule) -> Situation {
         let is_forward = turn.direction == Direction::Forward;
-        let goes_back = !is_forward || self.record.plan.is_rollback();
+        let goes_back = self.goes_back(turn);
         let mut now = Situation { goes_back, is_drain: turn.step.image().is_none(), ..Situation::default() };
         for (at, service) in self.peers(rule) {
             match (self.state_of(at), is_forward) {
@@ -147,7 +150,7 @@ impl ChangeRun {
                         let primary = cluster.primary().filter(|_| now.has_switched);
                         let switched = primary.map(|one| format!("the primary is {} now", one.title));
                         if let Some(text) = cost.map(str::to_owned).or(switched) {
-                            self.emit(ChangeEventKind::Noted { unit: turn.at, text });
+                            self.note(turn.at, text);
                         }
                         return Ok(Clearance::Clear);
                     }
@@ -277,6 +280,16 @@ impl ChangeRun {
             matches!(verdict, Verdict::Converged | Verdict::Pending { .. }) && has_started && !memory.has_passed;
         let Some(rule) = watch.turn.step.member_rule().filter(|_| is_open) else { return verdict };
         let (at, now) = (watch.turn.at, self.cluster.docker.clock().boottime());
+        // The member is not asked while the engine watches its running task. On the way back there is nothing better to return to,
+        // so a slow start is waited for like that of any service.
+        let is_excused = !watch.up.value.is_empty() || self.goes_back(watch.turn);
+        if is_excused && matches!(verdict, Verdict::Pending { stuck: false, .. }) {
+            memory.since = None;
+            return verdict;
+        }
+        if verdict == Verdict::Converged && memory.last.is_none() {
+            memory.since = None;
+        }
         let since = *memory.since.get_or_insert(now);
         let is_due = verdict == Verdict::Converged && memory.last.as_ref().is_none_or(|(last, _)| now >= *last + LOOK);
         // A lost lease is found by the watch.

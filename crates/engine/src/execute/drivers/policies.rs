@@ -3,7 +3,6 @@
 //! The slot names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
 //! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
 
-use super::service::tasks;
 use super::spec_edit::{self, RETRY, TRIES};
 use crate::docker::ServiceRevision;
 use crate::execute::lease::LeaseLost;
@@ -82,7 +81,7 @@ impl ChangeRun {
         let is_over = service.update.as_ref().is_none_or(|update| update.state == UpdateState::Completed);
         let is_old = |task: &Task| task.image != service.image() || task.rest.as_deref() != Some(&service.template);
         let runs = |task: &Task| task.state == TaskState::Running && task.desired == TaskState::Running;
-        let tasks = tasks(&self.cluster.docker, &service.id).await;
+        let tasks = self.cluster.docker.tasks_of(&service.id).await;
         if !is_over && tasks.map_or(true, |tasks| tasks.iter().any(|task| runs(task) && is_old(task))) {
             return Ok(Some("would continue the rollout, and replace tasks that still run"));
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEventKind, HoldState, Probe, ProbeAnswer, Verdict};
+use pinnace_core::change::{HoldState, Probe, ProbeAnswer, Verdict};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::ImageStep;
 use pinnace_core::problem::Problem;
@@ -73,7 +73,7 @@ impl ChangeRun {
         match (memory.doubt.clone(), why) {
             (Some(text), _) if hold.stands() && (is_late || hold == HoldState::Ordered) => {
                 if !self.progress.steps[at].notes.contains(&text) {
-                    self.emit(ChangeEventKind::Noted { unit: at, text });
+                    self.note(at, text);
                 }
                 verdict
             }

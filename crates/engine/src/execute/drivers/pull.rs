@@ -49,7 +49,7 @@ impl ChangeRun {
             return Ok(true);
         }
         let began = self.cluster.docker.clock().boottime();
-        let ended = match patiently(|| self.cluster.docker.nodes()).await {
+        let ended = match patiently("the nodes", || self.cluster.docker.nodes()).await {
             Ok(nodes) => self.follow_pulls(by_node(&wanted, &nodes)).await?,
             Err(problem) => Err((wanted[0].0, problem)),
         };
@@ -64,7 +64,7 @@ impl ChangeRun {
                 for (unit, ..) in wanted {
                     let count = pulls.iter().filter(|one| one.steps.contains(&unit) && one.end == Some(PULLED)).count();
                     let text = format!("pulled first on {count} {}, in {took}", plural(count, "node"));
-                    (count > 0).then(|| self.emit(ChangeEventKind::Noted { unit, text }));
+                    (count > 0).then(|| self.note(unit, text));
                 }
                 self.has_pulled = true;
             }
@@ -139,10 +139,7 @@ impl ChangeRun {
             }
             Err(fault) => {
                 pull.end = Some("left out");
-                self.emit(ChangeEventKind::Noted {
-                    unit: pull.steps[0],
-                    text: format!("the image is not pulled first: {}", fault.why()),
-                });
+                self.note(pull.steps[0], format!("the image is not pulled first: {}", fault.why()));
             }
         }
         Ok(None)

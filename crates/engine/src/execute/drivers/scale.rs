@@ -75,7 +75,7 @@ impl SpecEditor for ScaleStep {
         let began = docker.clock().boottime();
         let (mut waits, mut faults) = (String::new(), 0);
         loop {
-            match service::tasks(&docker, &service.id).await {
+            match docker.tasks_of(&service.id).await {
                 Err(fault) if faults >= FAULTS => return Err(LeaseLost::Stuck(fault.to_string())),
                 Err(fault) => {
                     faults += 1;

@@ -8,7 +8,7 @@ use super::Turn;
 use super::spec_edit::watch::{Watch, WatchEnd, failure};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
 use crate::cluster::Cluster;
-use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, TaskFilter, UpdateCredentials};
+use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{
     AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, ServiceObservation, StepProgress, TaskLine,
@@ -71,19 +71,15 @@ impl Revision for ServiceRevision {
     }
 }
 
-/// Reads all stored tasks of a service.
-pub(super) async fn tasks(docker: &Docker, id: &ServiceId) -> Result<Vec<Task>, DockerError> {
-    docker.tasks(TaskFilter::History(std::slice::from_ref(id))).await
-}
-
 /// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
 pub(super) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
-    let tasks = patiently(|| tasks(docker, id)).await?;
+    let tasks = patiently("its tasks", || docker.tasks_of(id)).await?;
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
-/// Repeats a read of tasks without which a step cannot start.
+/// Repeats a read without which a step cannot start; `what` names its subject in the error.
 pub(super) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
+    what: &str,
     read: impl Fn() -> F,
 ) -> Result<T, Problem> {
     let mut tries = 0;
@@ -91,10 +87,7 @@ pub(super) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
         match read().await {
             Ok(read) => return Ok(read),
             Err(fault) if tries >= TRIES => {
-                return Err(Problem::new(
-                    format!("not started, because its tasks cannot be read: {fault}"),
-                    fault.hint(),
-                ));
+                return Err(Problem::new(format!("not started, because {what} cannot be read: {fault}"), fault.hint()));
             }
             Err(_) => tries += 1,
         }
@@ -130,7 +123,7 @@ impl Reading {
     /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
     pub(super) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
-        let read = match tokio::join!(docker.get_for_update(id), tasks(docker, id), docker.nodes()) {
+        let read = match tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes()) {
             (Err(fault), ..) if fault.is_not_found() => {
                 return Err(Some(WatchEnd::Superseded(ServiceRevision::removed())));
             }
@@ -348,7 +341,7 @@ pub(super) fn show(
         node: look.node(task).map(|node| node.hostname.clone()).unwrap_or_default(),
         state: task.state.to_string(),
         error: task.error.to_string(),
-        since: task.since,
+        since: task.state_since(),
         fresh: is_target(task),
     };
     let update = look.service.update.as_ref().map(|update| format!("{}: {}", update.state, update.message));

@@ -5,7 +5,6 @@ mod view;
 use pinnace_core::history::{Episode, episodes};
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, StepState, UnwatchedTime};
@@ -18,7 +17,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::clipboard::{copied, copy};
+use crate::clipboard::{copy, copy_named};
 use crate::config::Theme;
 use crate::filter::TextFilter;
 use crate::layout::{Area as _, at_line};
@@ -457,11 +456,7 @@ fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<ChangeId
     let entry = list.iter().filter_map(|item| item.entry.change()).find(|entry| entry.slot.change == change);
     let record = entry.and_then(|entry| serde_json::to_string_pretty(entry.record.as_ref()?).ok());
     match record {
-        Some(record) => {
-            let text = format!("sent to the terminal's clipboard: the record of change {change}");
-            model.say(Severity::Info, text, "");
-            effects.push(copied(&record));
-        }
+        Some(record) => copy_named(model, &record, &format!("the record of change {change}"), "", effects),
         None => copy(model, &change, effects),
     }
 }

@@ -137,6 +137,9 @@ impl<'a> LogView<'a> {
             (None, node) => node.unwrap_or_default(),
         };
         let is_old = |at: Time| self.model.now.date(self.model.offset) != at.date(self.model.offset);
+        if task.is_stopping() {
+            return Some(format!("task {name}, stopping"));
+        }
         let since = task.since.map(|at| self.time(at, is_old(at))).unwrap_or_default();
         if !task.state.is_over() {
             return Some(format!("task {name}, {} since {since}", task.state.as_str()));

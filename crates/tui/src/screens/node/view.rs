@@ -87,8 +87,7 @@ fn table<'a>(world: &'a World, model: &'a Model, room: usize) -> TableColumns<'a
     });
     let standing = Column::left("STATE", 13, |pen, task: &&Task, _| {
         let (sign, word, sign_role) = symbols::task_state(world, task, ascii(model));
-        let is_stopping = tasks::is_past(task) && !task.state.is_over() && sign_role != StyleRole::Unknown;
-        let word = if is_stopping { "stopping" } else { word };
+        let is_stopping = task.is_stopping() && sign_role != StyleRole::Unknown;
         let text_role = if tasks::is_past(task) && !is_stopping { StyleRole::Dim } else { sign_role };
         pen.put(sign_role, sign).gap(1).column(text_role, word, 11);
     });
@@ -96,7 +95,7 @@ fn table<'a>(world: &'a World, model: &'a Model, room: usize) -> TableColumns<'a
         pen.column(role(task), &named_task_image(task, cells.saturating_sub(1)), cells);
     });
     let since = Column::right("SINCE", 6, |task: &&Task| {
-        (StyleRole::Dim, task.since.map(|at| ago(model, at)).unwrap_or_default())
+        (StyleRole::Dim, task.state_since().map(|at| ago(model, at)).unwrap_or_default())
     });
     let error = Column::rest("ERROR", |pen, task: &&Task| {
         let of_state = symbols::task(task, ascii(model)).1;

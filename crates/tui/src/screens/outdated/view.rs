@@ -1,7 +1,7 @@
 //! The view of what is outdated; the update that a plan would take is in brackets.
 //!
 //! ```text
-//!  of 28 services: 2 can be updated, 26 with nothing to offer
+//!  of 28 services: 2 can be updated, 26 without an update
 //!     SERVICE    RUNS       TAG      PATCH     MINOR    MAJOR
 //!   + shop_api   1.6.0       moved  [1.6.2]    1.7.0    2.0.0
 //! ```
@@ -19,7 +19,7 @@ use crate::config::{StyleRole, Theme};
 use crate::layout;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
-use crate::wrap::{middle, width, wrapped};
+use crate::wrap::{end, middle, width, wrapped};
 
 const HEADINGS: [&str; 6] = ["SERVICE", "RUNS", " TAG", " PATCH", " MINOR", " MAJOR"];
 
@@ -35,7 +35,7 @@ pub(super) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
         let mut pen = LineBuilder::new(theme, room);
         pen.gap(1).column(StyleRole::Accent, mark, 2);
         for ((role, text), cells) in cells.iter().zip(widths) {
-            pen.column(*role, &middle(text, cells.saturating_sub(1)), cells);
+            pen.column(*role, &fitted(text, cells.saturating_sub(1)), cells);
         }
         pen
     };
@@ -82,14 +82,35 @@ fn cells(world: &World, screen: &OutdatedState, row: &Outdated) -> Vec<(StyleRol
     [(StyleRole::Text, name(world, row)), (StyleRole::Dim, clean(&runs))].into_iter().chain(offers).collect()
 }
 
-/// Gives each column what it needs, and takes from the widest until all fit.
+/// Gives each column what it needs, and takes from the widest until all fit; names count half, as they tell the rows apart.
 fn widths<'a>(rows: impl Iterator<Item = &'a [(StyleRole, String)]>, room: usize) -> [usize; 6] {
     let mut widths = HEADINGS.map(|name| width(name) + 2);
     for cells in rows {
         widths.iter_mut().zip(cells).for_each(|(most, (_, text))| *most = (*most).max(width(text) + 2));
     }
     for _ in room..widths.iter().sum() {
-        widths.iter_mut().max().into_iter().for_each(|widest| *widest -= 1);
+        let widest = (0..widths.len()).max_by_key(|at| if *at == 0 { widths[0] / 2 } else { widths[*at] });
+        widths[widest.unwrap_or(0)] -= 1;
     }
     widths
+}
+
+/// Cuts a cell. A narrow one keeps its beginning, because `17.1…` would read as another version than `17.10`.
+fn fitted(text: &str, cells: usize) -> String {
+    match text.strip_suffix(']') {
+        _ if cells >= 15 => middle(text, cells),
+        Some(open) => format!("{}]", end(open, cells.saturating_sub(1))),
+        None => end(text, cells),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_narrow_cell_keeps_the_version_and_its_brackets() {
+        assert_eq!(fitted("[17.10-spock5.0.10-standard-1]", 11), "[17.10-sp…]");
+        assert_eq!(fitted("[1.6.2]", 7), "[1.6.2]");
+    }
 }

@@ -183,10 +183,10 @@ impl EditorRenderer<'_> {
 
     fn finding(&self, finding: &Finding, of_image: bool, lines: &mut Vec<Line<'static>>) {
         let role = symbols::severity(finding.severity, false).1;
-        let head = format!("{} {}: ", finding.severity, clean(&finding.code));
+        let head = format!("{}: ", finding.severity);
         let first = lines.len();
         self.wrapped(&[(role, format!("{head}{}", clean(&finding.message)))], lines);
-        // Only severity and code have the severity's style; the message has the style of plain text.
+        // Only the severity has its style; the message has the style of plain text.
         for (at, line) in lines.iter_mut().enumerate().skip(first) {
             if let Some(span) = line.spans.pop() {
                 let cut = if at == first { span.content.len().min(head.len()) } else { 0 };

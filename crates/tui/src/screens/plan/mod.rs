@@ -147,13 +147,17 @@ impl PlanState {
         self.waits = is_waiting.then(|| self.waits.unwrap_or(now));
     }
 
-    /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared.
+    /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared,
+    /// unless the change that it waited for has ended.
     pub fn look(&mut self, one: &ClusterState, now: Time) {
         if self.fresh == Freshness::Incomplete {
             self.shown = self.draft(one, now);
             return self.completed();
         }
         let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
+        if self.shown.plan.waits_for_change() && !draft.plan.waits_for_change() {
+            return self.again(one, now);
+        }
         self.second.clone_from(&draft.wants);
         self.fresh = Freshness::of(&self.shown.plan, &draft, &one.world);
     }

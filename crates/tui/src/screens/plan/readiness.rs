@@ -42,6 +42,7 @@ fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
             Some(format!("cluster {} does not answer", cluster.title()))
         }
         Some(Need::Incomplete | Need::Checking | Need::Stale(_)) => None,
+        Some(Need::NothingToDo) if screen.offers_parts() => Some("choose a part first".to_owned()),
         _ => cluster.world.degradation().and_then(|limit| limit.obstacle(model.offset)),
     };
     of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))

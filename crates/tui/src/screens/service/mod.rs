@@ -20,7 +20,7 @@ use ratatui::layout::Rect;
 
 use self::placement::PlacementLine;
 use crate::action::{Action, KeyContext};
-use crate::clipboard::copy;
+use crate::clipboard::{copy, copy_named};
 use crate::config::Theme;
 use crate::layout::Area as _;
 use crate::model::clusters::ClusterId;
@@ -209,8 +209,14 @@ impl Screen for ServiceState {
             Action::Open | Action::Details => return ActionOutcome::show(details(model, self)),
             Action::Copy => {
                 let image = || self.selection(model).image.map_or(self.name.clone(), |image| clean(&image.text));
-                let text = placement::command(model, self).or_else(|| self.shell_command(model)).unwrap_or_else(image);
-                copy(model, &text, effects);
+                match placement::command(model, self).or_else(|| self.shell_command(model)) {
+                    Some(command) => copy(model, &command, effects),
+                    None if self.chosen_task(&model.clusters[self.cluster].world).is_some() => {
+                        let image = image();
+                        copy_named(model, &image, "the image", "a shell needs a running task", effects);
+                    }
+                    None => copy(model, &image(), effects),
+                }
             }
             _ => {
                 let len = length(model, self);

@@ -173,7 +173,7 @@ fn tasks_table<'a>(
         pen.column(row.role(), &task_image(row.task, cells.saturating_sub(1)), cells);
     });
     let since = Column::right("SINCE", 6, |row: &TaskRow<'_>| {
-        (StyleRole::Dim, row.task.since.map(|at| ago(model, at)).unwrap_or_default())
+        (StyleRole::Dim, row.task.state_since().map(|at| ago(model, at)).unwrap_or_default())
     });
     let error = Column::rest("ERROR", |pen, row: &TaskRow<'_>| {
         put_error(pen, row.task, symbols::task(row.task, ascii(model)).1);

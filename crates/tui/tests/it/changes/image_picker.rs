@@ -89,6 +89,18 @@ fn an_image_of_the_list_is_applied_with_few_keys_and_by_digest() {
 }
 
 #[test]
+fn a_list_that_is_opened_again_after_a_push_asks_for_the_tags_again() {
+    let tags_of = FactQuery::Tags(REPOSITORY.into());
+    let is_asked = |effect: &Effect| matches!(effect, Effect::SendQueries { wants, .. } if wants.contains(&tags_of));
+    for (milliseconds, asks) in [(1000, false), (15_000, true)] {
+        let mut state = opened(120, 40);
+        press(&mut state, "esc");
+        scenario::pass(&mut state, milliseconds);
+        assert_eq!(press(&mut state, "I").iter().any(is_asked), asks, "after {milliseconds} ms");
+    }
+}
+
+#[test]
 fn a_typed_tag_is_planned_also_if_no_registry_lists_it() {
     let mut state = on_failing(120, 40);
     press(&mut state, "I");

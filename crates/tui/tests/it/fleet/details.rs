@@ -4,6 +4,7 @@ use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::journal::{ChangeState, Direction, StepState};
 use pinnace_core::registry::FactQuery;
 use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
+use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
@@ -56,6 +57,28 @@ fn a_service_shows_the_names_in_its_spec_and_asks_for_those_of_its_networks() {
         ["8080:80/tcp", "assets:/srv/assets:ro", "shop_default", "net2 (gone)", "tls-key", "nginx.conf", "PGHOST"]
     {
         assert!(settings.contains(name), "{name}: {settings}");
+    }
+}
+
+/// The engine reports `running` once more, with a new time, when it tells a task to stop.
+#[test]
+fn a_task_that_is_being_stopped_does_not_look_as_if_it_had_just_started() {
+    let web = || {
+        One::new("web", "nginx:1.29", 1).up("mgr-1", 7200).with(|one| {
+            one.tasks[0].desired = TaskState::Shutdown;
+            one.tasks[0].since = Some(Time(fixture::NOW.0 - 7000));
+        })
+    };
+    let clock = Time(fixture::NOW.0 - 7000).clock(0);
+    for (size, keys) in [((120, 40), "g g"), ((100, 40), "g g"), ((120, 40), "enter"), ((120, 40), "enter enter")] {
+        let mut state = console(size.0, size.1, fixture::seen(vec![web()], six_nodes(), Vec::new()));
+        press(&mut state, keys);
+        let text = text(&state);
+        let mut of_task = text.lines().filter(|line| line.contains("mgr-1") || line.contains("since "));
+        assert!(
+            text.contains("stopping") && of_task.all(|line| !line.contains(" now") && !line.contains(&clock)),
+            "{text}"
+        );
     }
 }
 

@@ -128,6 +128,9 @@ fn arrived(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdic
             _ => waiting(&format!("the new tasks run; waiting for the old task on {name} to stop"), false),
         };
     }
+    if let Some(host) = look.second_server() {
+        return waiting(&format!("two servers run on one database; waiting for the old task on {host} to stop"), false);
+    }
     let (policy, is_updating) = (&look.service.policy, state == Some(&UpdateState::Updating));
     // The engine judges a task of the last batch that ended only after the delay.
     let may_roll_back = policy.on_failure == FailureAction::Rollback

@@ -34,8 +34,9 @@ impl Planner<'_> {
         let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
         let by_policy = keeps_start_first || self.switches_to_start_first(service);
         let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
-        step.notes = vec![self.tasks_note(subject, target, tasks), self.away_note(service, target, starts_first)];
         let effect = super::planning::effect(subject, target, tasks);
+        step.notes =
+            vec![self.tasks_note(subject, target, tasks, effect), self.away_note(service, target, starts_first)];
         let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
         let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1;
         if let Some(pace) = image.pace.filter(|_| self.options.rollback.all_at_once) {
@@ -100,7 +101,7 @@ impl Planner<'_> {
     }
 
     /// Describes which tasks restart, and which stay because they already match the target.
-    fn tasks_note(&self, service: &Service, target: &EditableFields, all: &[Task]) -> String {
+    fn tasks_note(&self, service: &Service, target: &EditableFields, all: &[Task], effect: TaskImpact) -> String {
         let tasks = all.iter().filter(|task| task.desired == TaskState::Running);
         let (stay, go): (Vec<&Task>, Vec<&Task>) =
             tasks.partition(|task| task.state == TaskState::Running && matches_target(task, service, target));
@@ -115,7 +116,6 @@ impl Planner<'_> {
                 many => format!(" on {many} nodes"),
             }
         };
-        let effect = super::planning::effect(service, target, all);
         let told = |count: u64, one: &str, many: &str| format!("{count} {}", if count == 1 { one } else { many });
         if effect.restarts == 0 && effect.stays == 0 {
             return "no task runs: nothing restarts".to_owned();
@@ -346,7 +346,6 @@ pub(crate) fn unchecked_risk(service: &Service, restarts: u64, health_check: Opt
     )))
 }
 
-/// The delay of a step's rollout.
 struct RolloutDelay {
     /// The wait after each batch of tasks.
     each: Duration,

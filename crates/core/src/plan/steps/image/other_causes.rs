@@ -5,11 +5,11 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
 use crate::image::{same, short};
 use crate::name_list::plural;
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::plan::{PlanKind, Step, StepAction};
 use crate::registry::FactQuery;
 use crate::sanitize::{clean, quoted};
-use crate::swarm::{GroupKey, HealthState, Service, UpdateState, member_of};
+use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
 use crate::world::{OtherEdit, World};
 
 /// Says that only the operator can undo an edit.
@@ -72,7 +72,7 @@ pub(super) fn other_edit(world: &World, service: &Service, effect: Option<&str>)
     let edit = edited(&world.other_edit(service)?);
     let message =
         format!("{edit} changed, and no task is known to have run well since; {}", effect.unwrap_or("that stays"));
-    Some(warning(Code::OtherEdit, service, message, way_out(world, service, effect.is_some())))
+    Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(way_out(world, service, effect.is_some())))
 }
 
 /// Warns about a rollback to an image that ran with another template than the present one. It is an info if the present image ran
@@ -89,17 +89,12 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
         Some(_) => "if this image needs the earlier state, take those parts too (`*`, `--with all`)",
         None => "make sure that this image works with it",
     };
-    if came_later && !world.is_unsettled(service) {
-        let finding =
-            warning(Code::OtherEdit, service, format!("{edit} changed since {image} ran, and stays"), hint.to_owned());
-        return Some(Finding { severity: Severity::Info, ..finding });
-    }
-    Some(warning(
-        Code::OtherEdit,
-        service,
-        format!("{edit} changed since {image} ran; {}", risk(world, service)),
-        hint.to_owned(),
-    ))
+    let (severity, message) = if came_later && !world.is_unsettled(service) {
+        (Severity::Info, format!("{edit} changed since {image} ran, and stays"))
+    } else {
+        (Severity::Warning, format!("{edit} changed since {image} ran; {}", risk(world, service)))
+    };
+    Some(about(service, severity, Code::OtherEdit, message).hint(hint))
 }
 
 /// Warns about a rollback of parts with which a service ran well before it began to fail.
@@ -107,7 +102,7 @@ fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Findi
     let parts = step.restored_parts().filter(|_| world.state(&service.id).is_trouble() && !is_rolling_out(service))?;
     revisions(world, &GroupKey::of(service), service).first().filter(|present| present.verdict == RunVerdict::Ran)?;
     let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
-    Some(warning(Code::NotTheImage, service, message, find_the_cause(service)))
+    Some(about(service, Severity::Warning, Code::NotTheImage, message).hint(find_the_cause(service)))
 }
 
 fn edited(edit: &OtherEdit) -> String {
@@ -164,14 +159,10 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
     let (tasks, them) = (plural(good, "task"), if good == 1 { "it" } else { "them" });
     let message =
         format!("{what} runs well in {good} {tasks}, so that may not be the cause; this plan replaces {them} too");
-    Some(warning(Code::NotTheImage, service, message, find_the_cause(service)))
+    Some(about(service, Severity::Warning, Code::NotTheImage, message).hint(find_the_cause(service)))
 }
 
 fn find_the_cause(service: &Service) -> String {
     let group = quoted(&GroupKey::of(service).to_string());
     format!("find the cause first: `l` shows the logs, `pinnace status {group}` the last error")
-}
-
-fn warning(code: Code, service: &Service, message: String, hint: String) -> Finding {
-    Finding::new(Severity::Warning, code, member_of(service), message).hint(hint).on([service.name.clone()])
 }

@@ -17,7 +17,7 @@ use crate::plan::edits::edits;
 use crate::plan::options::{
     CredentialPolicy, UpdateOrderOption, forbids_start_first, has_start_first, needs_stop_first, with_order,
 };
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::ChosenParts;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DriftResolution, ImageStep, PlanKind, RedeployImage, Scope, SpecImage, Step,
@@ -25,11 +25,9 @@ use crate::plan::{
 };
 use crate::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::swarm::{
-    EditableFields, FailureAction, HealthState, NodeLoads, Service, ServiceMode, SpecField, Task, TaskState,
-    UPDATE_POLICY, admits, candidates, member_of, with_image,
+    EditableFields, FailureAction, HealthState, NodeLoads, PORTS, STACK_IMAGE, Service, ServiceMode, SpecDifference,
+    SpecField, Task, TaskState, UPDATE_POLICY, UntouchedHash, admits, candidates, member_of, with_image,
 };
-use crate::swarm::{PORTS, UntouchedHash};
-use crate::swarm::{STACK_IMAGE, SpecDifference};
 use crate::{check, pins};
 
 impl Planner<'_> {
@@ -47,10 +45,10 @@ impl Planner<'_> {
         if effective.asking {
             self.wants.insert(FactQuery::Versions);
         }
-        let image = match &effective.origin {
-            ImageOrigin::Runs => return stays(self, StepAction::None, vec![reason]),
-            _ => effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok()),
-        };
+        if effective.origin == ImageOrigin::Runs {
+            return stays(self, StepAction::None, vec![reason]);
+        }
+        let image = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok());
         let Some(image) = image else { return stays(self, StepAction::Blocked, vec![reason]) };
         if is_equivalent(service.image(), &image.text) {
             if let Some(said) = check::running_image_checks::by_tag(&image) {
@@ -60,9 +58,7 @@ impl Planner<'_> {
             return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
         }
         let fact = self.facts.image(&image.text);
-        if !fact.answered() {
-            self.wants.insert(FactQuery::Image(image.text.clone()));
-        }
+        self.want(FactQuery::Image(image.text.clone()));
         let known: Option<&ResolvedImage> = fact.known();
         let target_text = match (&image.digest, known) {
             (None, Some(fact)) if !floating => image.pinned(&fact.digest),
@@ -71,11 +67,9 @@ impl Planner<'_> {
         if is_equivalent(service.image(), &target_text) {
             return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
         }
-        if let Fact::Known { via: FactSource::Registry, .. } = fact
-            && !self.facts.engine(&image.text).answered()
-        {
+        if let Fact::Known { via: FactSource::Registry, .. } = fact {
             // Nodes pull as the engine does, so the engine's answer counts as well.
-            self.wants.insert(FactQuery::Engine(image.text.clone()));
+            self.want(FactQuery::Engine(image.text.clone()));
         }
         let platforms = known.and_then(|fact| fact.platforms.as_deref());
         let target = self.keep_tasks(service, with_image(&service.places, &target_text, platforms));
@@ -182,9 +176,9 @@ impl Planner<'_> {
         } else {
             effect(subject, target, &self.tasks_for(service, &image))
         };
-        if action.is_active() && effect.stays > 0 && !self.world.knows_history(&service.id) {
+        if action.is_active() && effect.stays > 0 {
             // Only with the history is it known whether the rest of the tasks' specs is that of the service.
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+            self.want_history(service);
         }
         let mut step = Step {
             member: member_of(service),
@@ -229,7 +223,7 @@ impl Planner<'_> {
         // A one-shot that has run has no tasks to replace.
         let pace =
             Pace::of(service, choice).filter(|_| !one_shot::has_finished(service, self.world.tasks(&service.id)))?;
-        // See `Task::UNPLACED_STOP`.
+        // See `Task::AWAITED_STOP`.
         let is_slow =
             self.world.tasks(&service.id).iter().any(|task| task.desired <= TaskState::Running && task.is_unplaced());
         // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
@@ -283,7 +277,7 @@ impl Planner<'_> {
         let (back, restarts) = (self.kind == PlanKind::Rollback, unit.effect.restarts > 0);
         let update = PlannedUpdate { service, target: &target, order, back, restarts };
         let mut found = check::planned_update::check(self.group, &update, self.world, loads);
-        found.extend(check::database_order::check(service, starts_first, self.world).filter(|_| restarts));
+        found.extend(check::database_order::check(service, starts_first, self.world).into_iter().filter(|_| restarts));
         found.extend(self.stack_file_note(service, image));
         if image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy || pace.all_at_once) {
             // That finding is about the update policy; the notes say what this pace costs.
@@ -352,17 +346,13 @@ impl Planner<'_> {
     /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known
     /// yet.
     pub(crate) fn has_login(&mut self, host: &str) -> bool {
-        let fact = self.facts.login(host);
-        if !fact.answered() {
-            self.wants.insert(crate::registry::FactQuery::Login(host.to_owned()));
-        }
-        fact.known().copied().unwrap_or(false)
+        self.want(FactQuery::Login(host.to_owned()));
+        self.facts.login(host).known().copied().unwrap_or(false)
     }
 
     /// Plans a restart of the tasks of the services in a scope.
     pub(crate) fn again(&mut self, scope: &Scope, by: RedeployImage) {
-        let services: Vec<Service> =
-            self.world.members(self.group).filter(|service| scope.holds(service)).cloned().collect();
+        let services = self.in_scope(scope);
         for service in &services {
             self.again_one(service, by);
         }
@@ -385,9 +375,7 @@ impl Planner<'_> {
         let asks = by == RedeployImage::Tag || image.digest.is_none();
         let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
         let fact = self.facts.image(&named.text);
-        if !fact.answered() {
-            self.wants.insert(FactQuery::Image(named.text.clone()));
-        }
+        self.want(FactQuery::Image(named.text.clone()));
         let known = fact.known();
         let (target, reason) = match known.filter(|_| asks).map(|fact| named.pinned(&fact.digest)) {
             Some(text) if text != image.text => {
@@ -485,9 +473,7 @@ impl Planner<'_> {
         for service in world.members(self.group).filter(|service| scope.holds(service)) {
             let Some(returned) = found.services.get(&service.id) else { continue };
             let told = returned.describe(|at| format!("on {} {} UTC", at.date(0), &at.clock(0)[..5]));
-            let finding =
-                Finding::new(Severity::Info, Code::Drifted, member_of(service), format!("accepts that {told}"));
-            self.findings.push(finding.on([service.name.clone()]));
+            self.findings.push(about(service, Severity::Info, Code::Drifted, format!("accepts that {told}")));
             self.accepts.push(returned.acceptance(service));
         }
     }
@@ -500,8 +486,7 @@ impl Planner<'_> {
                 format!("{key} changes from {due} to {has}; the service was {}", drift.describe())
             }
         };
-        let finding = Finding::new(Severity::Info, Code::Drifted, member_of(service), message);
-        self.findings.push(finding.on([service.name.clone()]));
+        self.findings.push(about(service, Severity::Info, Code::Drifted, message));
     }
 
     fn back_to_pin(&mut self, service: &Service, drift: &Drift) {
@@ -582,20 +567,13 @@ pub(crate) fn matches_target(task: &Task, service: &Service, target: &EditableFi
 
 /// Returns whether a task differs from the target at most by its platforms.
 pub(crate) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
-    let same_force = number(task.places.force.value.as_ref()) == number(target.force.value.as_ref());
-    let same_rest = match (&task.rest, &service.template) {
-        (Some(task), template) => **task == *template,
-        (None, _) => true,
-    };
-    task.image == target.image && same_force && same_rest
-}
-
-pub(crate) fn number(value: Option<&serde_json::Value>) -> u64 {
-    value.and_then(serde_json::Value::as_u64).unwrap_or(0)
+    task.image == target.image
+        && task.places.force_count() == target.force_count()
+        && task.rest.as_ref().is_none_or(|rest| **rest == service.template)
 }
 
 /// Returns the same fields with the force counter incremented, so that the tasks restart.
 fn once_more(now: &EditableFields) -> EditableFields {
-    let count = super::planning::number(now.force.value.as_ref());
+    let count = now.force_count();
     EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
 }

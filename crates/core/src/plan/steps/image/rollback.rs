@@ -12,7 +12,7 @@ use crate::history::{
 use crate::id::ChangeId;
 use crate::image::ImageRef;
 use crate::pins::{PinDoc, PinScope, means};
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::is_last_resort;
 use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target};
 use crate::registry::FactQuery;
@@ -102,9 +102,7 @@ impl Planner<'_> {
 
     /// Lists the parts that changed in a service without an earlier image. None of them is taken unless the operator says so.
     fn offer_parts(&mut self, scope: &Scope, service: &Service) {
-        if !self.world.knows_history(&service.id) {
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
-        }
+        self.want_history(service);
         let way = RollbackTarget {
             places: service.places.clone(),
             source: CandidateSource::Now,
@@ -119,7 +117,9 @@ impl Planner<'_> {
         };
         if chosen.parts.restore.is_some() {
             self.findings.retain(|finding| !is_moot(finding));
-        } else if let Some(finding) = self.findings.iter_mut().find(|finding| finding.is(Code::NoWayBack)) {
+        } else if let Some(finding) =
+            self.findings.iter_mut().find(|one| one.is(Code::NoWayBack) || (one.is(Code::NothingToDo) && is_moot(one)))
+        {
             let how = if self.options.rollback.image_only {
                 "`--with all` instead of `--image-only`"
             } else {
@@ -208,9 +208,7 @@ impl Planner<'_> {
     fn check_image(&mut self, service: &Service, way: &RollbackTarget, image: &ImageRef) {
         let (world, facts) = (self.world, self.facts);
         let (fact, past) = (facts.image(&image.text), evidence(world, self.group, service, &image.text));
-        if !fact.answered() {
-            self.wants.insert(FactQuery::Image(image.text.clone()));
-        }
+        self.want(FactQuery::Image(image.text.clone()));
         if let Some(fact) = fact.known().filter(|_| image.digest.is_none()) {
             let message = format!(
                 "rolls back to a tag without a digest: a node that pulls it gets what the tag names now, @{}",
@@ -267,14 +265,10 @@ impl Planner<'_> {
         } else {
             "make sure of it: `B` lists the revisions, `l` shows the logs"
         };
-        self.findings
-            .push(Finding::new(severity, code, member_of(service), message).hint(hint).on([service.name.clone()]));
+        self.findings.push(about(service, severity, code, message).hint(hint));
     }
 
-    pub(crate) fn in_scope<'b>(&self, scope: &'b Scope) -> Vec<Service>
-    where
-        Self: 'b,
-    {
+    pub(crate) fn in_scope(&self, scope: &Scope) -> Vec<Service> {
         self.world.members(self.group).filter(|service| scope.holds(service)).cloned().collect()
     }
 
@@ -367,17 +361,13 @@ impl Planner<'_> {
     /// present one.
     pub(crate) fn check_provenance(&mut self, service: &Service, image: &ImageRef) {
         let by = || claimed_by(self.world, self.group, service, &image.text);
-        let about = |code, message: String| {
-            Finding::new(Severity::Warning, code, member_of(service), message).on([service.name.clone()])
-        };
-        let mut found = Vec::new();
         match is_known_beside_journal(self.world, self.group, service, &image.text) {
             Ok(true) => {}
             Ok(false) => {
                 let by = by().unwrap_or_else(|| "an entry that is not read".to_owned());
                 let message = format!("only the journal says that {} was here: {by}", image.without_digest());
                 let hint = "make sure of the image and of who wrote the entry: `i` shows the image, `h` the change";
-                found.push(about(Code::OnlyInJournal, message).hint(hint));
+                self.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).hint(hint));
             }
             Err(wants) => self.wants.extend(wants),
         }
@@ -388,8 +378,7 @@ impl Planner<'_> {
             let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
             let message = format!("goes back to another repository: {to} instead of {from}{by}");
             let hint = "make sure that this repository is meant: `i` shows the image";
-            found.push(about(Code::OtherRepository, message).hint(hint));
+            self.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));
         }
-        self.findings.extend(found);
     }
 }

@@ -13,12 +13,11 @@ use crate::id::ChangeId;
 use crate::image::Digest;
 use crate::image_tag::constancy;
 use crate::name_list::join_names;
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::plan::{ImageStep, Restore, Scope};
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
-use crate::swarm::HealthState;
-use crate::swarm::{GroupKind, Service, member_of};
+use crate::swarm::{GroupKind, HealthState, Service, member_of};
 
 /// The time within which the updates of healthy services count as the last one of their group.
 const TOGETHER: Duration = Duration::from_secs(600);
@@ -82,9 +81,10 @@ impl Planner<'_> {
             };
             ways.extend(way.map(|way| (peer.clone(), way)));
         }
-        let others = others.into_iter();
-        let others: Targets =
-            others.filter_map(|service| Some((service.clone(), self.same_deploy(service, &ways)?))).collect();
+        let others: Targets = others
+            .into_iter()
+            .filter_map(|service| Some((service.clone(), self.same_deploy(service, &ways)?)))
+            .collect();
         if self.options.rollback.whole_deploy {
             ways.extend(others);
         } else if !others.is_empty() {
@@ -132,15 +132,13 @@ impl Planner<'_> {
             // It has what a change gave it, and the others do not fail for that change.
             Ok(Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_))) => return None,
             Ok(_) => {}
-            Err(change) => drop(self.wants.insert(FactQuery::Record(change))),
+            Err(change) => self.want(FactQuery::Record(change)),
         }
         let at = service.last_update().filter(|_| service.previous.is_some() && service.rollback().is_none())?;
         let mut times =
             failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
         times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
-        if !self.world.knows_history(&service.id) {
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
-        }
+        self.want_history(service);
         let all = revisions(self.world, self.group, service);
         // Tasks may give the copy, but only the previous spec shows that the last update changed anything.
         let is_changed = service.previous_template.is_some()
@@ -185,8 +183,7 @@ impl Planner<'_> {
         let at = all.iter().position(|revision| revision.is(&step.from.image, &restore.from.copy));
         if at.is_none() && self.wants.is_empty() {
             let message = "the engine's copy of the revision before that change is gone";
-            let finding =
-                Finding::new(Severity::Error, Code::NoWayBack, member_of(service), message).on([service.name.clone()]);
+            let finding = about(service, Severity::Error, Code::NoWayBack, message);
             self.findings.push(finding.hint("deploy it again; `--to IMAGE` restores its image alone"));
         }
         at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
@@ -211,9 +208,7 @@ impl Planner<'_> {
                     stands.insert(self.seq(&change), change);
                 }
                 Ok(_) => others.push(service),
-                Err(change) => {
-                    self.wants.insert(FactQuery::Record(change));
-                }
+                Err(change) => self.want(FactQuery::Record(change)),
             }
         }
         let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
@@ -321,9 +316,7 @@ impl Planner<'_> {
     fn join_no_way_back(&mut self, others_go: bool) {
         let world = self.world;
         let is_joined = |one: &Finding| one.is(Code::NoWayBack) && world.service_named(&one.subject).is_some();
-        let (without, rest) = std::mem::take(&mut self.findings).into_iter().partition(is_joined);
-        self.findings = rest;
-        let without: Vec<Finding> = without;
+        let without: Vec<Finding> = self.findings.extract_if(.., |one| is_joined(one)).collect();
         let Some(hint) = without.first().map(|one| one.hint.clone()) else { return };
         let names = without.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>().join(", ");
         let outcome = if others_go { "left out" } else { "nothing to do" };

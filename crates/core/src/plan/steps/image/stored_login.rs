@@ -6,10 +6,10 @@
 use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
 use crate::journal::StepState;
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::plan::{CredentialOrigin, CredentialPolicy, PlanKind, Step};
 use crate::registry::FactQuery;
-use crate::swarm::{Service, Task, member_of};
+use crate::swarm::{Service, Task};
 use crate::time::Time;
 
 impl Planner<'_> {
@@ -30,8 +30,8 @@ impl Planner<'_> {
 
     fn refused_login(&mut self, service: &Service, host: &str) -> Option<Finding> {
         // A rollback waits for no further lookup unless a pull is known to have failed.
-        if self.kind != PlanKind::Rollback && self.has_login(host) && !self.world.knows_history(&service.id) {
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
+        if self.kind != PlanKind::Rollback && self.has_login(host) {
+            self.want_history(service);
         }
         let failed = last_failed_pull(self.world.tasks(&service.id))?;
         let image = ImageRef::parse(&failed.image).ok().filter(|image| image.host == host && self.has_login(host))?;
@@ -52,7 +52,7 @@ impl Planner<'_> {
             image.short(true)
         );
         let severity = if self.kind == PlanKind::Rollback { Severity::Info } else { Severity::Warning };
-        let finding = Finding::new(severity, Code::StoredLogin, member_of(service), message).on([service.name.clone()]);
+        let finding = about(service, severity, Code::StoredLogin, message);
         Some(finding.hint("press `c` (`--send-credentials`), so that yours replace them"))
     }
 

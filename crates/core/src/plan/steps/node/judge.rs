@@ -3,7 +3,7 @@
 //! A drain is over when nothing that has to leave is left on the node, and every task that the plan expected elsewhere
 //! runs there. What the plan called lost or stranded is not waited for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{EditedFieldsState, TaskLine, Verdict, node_overtaken};
 use crate::id::{NodeId, ServiceId};
@@ -20,10 +20,8 @@ pub struct NodeObservation<'a> {
     pub node: &'a Node,
     /// The step, with the predicted fates of the node's tasks.
     pub step: &'a NodeStep,
-    /// Forward to the target, or back.
     pub direction: Direction,
     pub spot: EditedFieldsState,
-    /// The swarm's nodes by id.
     pub nodes: &'a BTreeMap<NodeId, Node>,
     /// All stored tasks of the node.
     pub on_it: &'a [Task],
@@ -162,15 +160,17 @@ impl<'a> NodeObservation<'a> {
 
     /// Returns the ids of the services of which tasks do not run elsewhere yet.
     pub fn missing_services(&self) -> Vec<ServiceId> {
-        let mut ids: Vec<ServiceId> = self.missing().iter().map(|(forecast, _)| forecast.service_id.clone()).collect();
-        ids.sort();
-        ids.dedup();
-        ids
+        let ids: BTreeSet<&ServiceId> = self.missing().iter().map(|(forecast, _)| &forecast.service_id).collect();
+        ids.into_iter().cloned().collect()
+    }
+
+    fn host(&self, task: &Task) -> Option<&str> {
+        Some(&self.nodes.get(task.node.as_ref()?)?.hostname)
     }
 
     fn explain(&self, successor: Option<&Task>) -> (String, bool) {
         let Some(task) = successor else { return ("its successor is not created yet".to_owned(), false) };
-        let host = task.node.as_ref().and_then(|id| self.nodes.get(id)).map_or("no node", |node| &node.hostname);
+        let host = self.host(task).unwrap_or("no node");
         match &task.state {
             // Each try may fail on another node, and that is no progress.
             state if task.failed() => (format!("its successors end as {state}: {}", task.error), true),
@@ -226,15 +226,10 @@ impl<'a> NodeObservation<'a> {
             id: task.id.clone(),
             service: self.service_name(task).to_owned(),
             slot: task.slot,
-            node: task
-                .node
-                .as_ref()
-                .and_then(|id| self.nodes.get(id))
-                .map(|node| node.hostname.clone())
-                .unwrap_or_default(),
+            node: self.host(task).unwrap_or_default().to_owned(),
             state: task.state.to_string(),
             error: task.error.to_string(),
-            since: task.since,
+            since: task.state_since(),
             fresh,
         };
         tasks.map(line).collect()

@@ -119,7 +119,6 @@ impl Describe for NodeStep {
 }
 
 impl Step {
-    /// Returns the data of a step on a node.
     pub fn node(&self) -> Option<&NodeStep> {
         if let StepKind::Node(node) = &self.kind { Some(node) } else { None }
     }
@@ -202,7 +201,7 @@ impl NodeAction {
     fn spec_edit(self, before: &str) -> SpecEdit {
         let (path, after) = self.edit();
         let after = (self != Self::Remove).then(|| after.into());
-        SpecEdit { path: path.to_owned(), before: Some(before.into()), after, kept: false }
+        SpecEdit::new(path, Some(before.into()), after)
     }
 
     /// Returns whether a node is already as after the action. Whether it is a manager is what the managers report: its

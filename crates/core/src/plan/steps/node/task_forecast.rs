@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::ServiceId;
 use crate::image::{digest_of, short};
+use crate::name_list::join_names;
 use crate::plan::Step;
 use crate::sanitize::clean;
 use crate::swarm::GroupKey;
@@ -63,9 +64,7 @@ pub struct TaskForecast {
     pub task: String,
     /// The name of its service.
     pub service: String,
-    /// The engine's id of its service.
     pub service_id: ServiceId,
-    /// The group of its service.
     pub group: GroupKey,
     /// The number of its replica; absent for a global service.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -79,10 +78,10 @@ pub struct TaskForecast {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returns_with: Option<String>,
     /// Set if no other task of a healthy service runs on a node that stays.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_last: bool,
     /// Set if its service failed again and again before the drain: nobody waits for its successor.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_failing: bool,
     /// The place in a database: `db node n1, primary`; empty for other tasks.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -93,12 +92,6 @@ pub struct TaskForecast {
     /// The binds and local volumes that the task writes to: they stay on the node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leaves: Vec<String>,
-}
-
-/// Used by serde, which passes a reference.
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "the signature that serde wants")]
-fn is_false(value: &bool) -> bool {
-    !value
 }
 
 /// Returns the words before the number of tasks that stop: of a service that keeps failing, nobody knows whether a task runs at
@@ -200,13 +193,11 @@ impl Step {
         }
         let line = |(task, names): (&TaskForecast, Vec<(String, usize)>)| {
             let (fate, is_bad) = task.label();
-            let more = names.len().saturating_sub(NAMED);
-            let named = names.iter().take(NAMED).map(|(name, count)| match count {
-                1 => name.clone(),
+            let named = names.into_iter().map(|(name, count)| match count {
+                1 => name,
                 _ => format!("{name} ({count} tasks)"),
             });
-            let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-            let tasks = format!("{}{more}", named.collect::<Vec<_>>().join(", "));
+            let tasks = join_names(&named.collect::<Vec<_>>(), NAMED);
             ForecastLine { fate, is_bad, tasks, why: task.reason() }
         };
         groups.into_iter().map(line).collect()

@@ -1,12 +1,14 @@
 //! The choice of the parts that a rollback restores, and the checks that they can be restored.
 
+use std::collections::BTreeSet;
+
 use super::{PlannedPart, Restore, RestoreEnd, StepParts};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, Revision, RollbackTarget, RunVerdict, field_word, is_failing, offered, part_words, revisions,
 };
 use crate::image::{apart, same};
-use crate::plan::planner::Planner;
+use crate::plan::planner::{Planner, about};
 use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{
@@ -115,9 +117,7 @@ impl Planner<'_> {
             PartReference::File { kind, id, name } => {
                 let query = FactQuery::Secret { kind: *kind, id: id.clone(), since: service.last_update() };
                 let fact = self.facts.exists(&query);
-                if !fact.answered() {
-                    self.wants.insert(query);
-                }
+                self.want(query);
                 (fact.known() == Some(&false))
                     .then(|| format!("the {} {name} was removed (a new one of that name is another one)", kind.word()))
             }
@@ -147,7 +147,7 @@ impl Planner<'_> {
             let message =
                 "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
             let hint = "take every part to go back to what ran (`*`, `--with all`)";
-            self.findings.push(about(service, Severity::Warning, Code::NewCombination, message.to_owned()).hint(hint));
+            self.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
         }
         let mounts: Vec<&str> =
             parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
@@ -164,8 +164,8 @@ impl Planner<'_> {
     /// Adds an error for each name in the operator's choice of parts that the plan does not have.
     pub(crate) fn check_choices(&mut self) {
         let parts = self.steps.iter().filter_map(|step| step.image()?.parts.as_ref()).flat_map(|parts| &parts.list);
-        let mut names: Vec<String> = parts.map(PlannedPart::name).collect();
-        names.dedup();
+        let mut seen = BTreeSet::new();
+        let names: Vec<String> = parts.map(PlannedPart::name).filter(|name| seen.insert(name.clone())).collect();
         let hint = if names.is_empty() {
             "only images differ".to_owned()
         } else {
@@ -181,10 +181,6 @@ impl Planner<'_> {
             }
         }
     }
-}
-
-fn about(service: &Service, severity: Severity, code: Code, message: String) -> Finding {
-    Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
 }
 
 fn end(copy: SpecCopy, places: &EditableFields) -> RestoreEnd {

@@ -19,7 +19,6 @@ use crate::swarm::{ServiceMode, UntouchedHash};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScaleStep {
     pub service: ServiceId,
-    /// The edit of the number.
     pub edit: SpecEdit,
     /// The hash of all other editable fields of the spec.
     pub rest: UntouchedHash,

@@ -11,7 +11,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
 use crate::id::ChangeId;
 use crate::journal::{ChangeEntry, Direction, StepState};
-use crate::name_list::plural;
+use crate::name_list::{join_names, plural};
 use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage, Step,
@@ -21,6 +21,9 @@ use crate::registry::FactQuery;
 use crate::sanitize::clean;
 use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
 use crate::time::age;
+
+/// The most nodes or slots that a note names.
+const NAMED: usize = 6;
 
 /// The new number of replicas of a service.
 struct NewNumber {
@@ -32,7 +35,7 @@ struct NewNumber {
     reason: String,
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
     /// Plans the numbers of replicas of services, by their names.
     pub(crate) fn scale(&mut self, wanted: &BTreeMap<String, ReplicaTarget>) {
         let mut loads = self.world.loads();
@@ -87,7 +90,7 @@ impl Planner<'_> {
                 let hint =
                     format!("`#` (`pinnace scale {}={before}`) sets the number all the same", clean(&service.name));
                 let found = FindingWithoutSubject::new(Severity::Error, Code::NoWayBack, message, hint);
-                self.findings.push(replicas::finding(found, service, world));
+                self.findings.push(found.about(&[service], world));
             }
             let to = NewNumber {
                 value: scale.edit.before.clone(),
@@ -134,22 +137,17 @@ impl Planner<'_> {
     }
 
     /// Adds the step that sets the number of replicas of a service, with its findings.
-    fn set_replicas<'b>(&mut self, service: &'b Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'b>)
-    where
-        Self: 'b,
-    {
+    fn set_replicas(&mut self, service: &'a Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'a>) {
         let NewNumber { value, count, action, reason } = to;
         if count == now {
             let message = format!("nothing to do: it has {} already", counted(now));
             self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
         }
-        if !self.world.knows_history(&service.id) {
-            self.wants.insert(FactQuery::Tasks(service.id.clone()));
-        }
+        self.want_history(service);
         let is_change = count != now;
         let action = if is_change { action } else { StepAction::None };
         let running = self.world.health(&service.id).map_or(now, |health| health.running.min(now));
-        let edit = SpecEdit { path: REPLICAS.to_owned(), before: service.replicas.clone(), after: value, kept: false };
+        let edit = SpecEdit::new(REPLICAS, service.replicas.clone(), value);
         let (mut notes, mut lands) = (Vec::new(), Vec::new());
         if is_change {
             let planned = PlannedReplicas { service, from: now, to: count };
@@ -183,21 +181,17 @@ impl Planner<'_> {
     }
 
     /// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
-    fn growth<'b>(
+    fn growth(
         &mut self,
-        service: &'b Service,
+        service: &'a Service,
         now: u64,
         to: u64,
-        loads: &mut NodeLoads<'b>,
-    ) -> (Vec<String>, Vec<CandidateNode>)
-    where
-        Self: 'b,
-    {
-        const MOST: usize = 6;
+        loads: &mut NodeLoads<'a>,
+    ) -> (Vec<String>, Vec<CandidateNode>) {
         let added = to - now;
         let world = self.world;
         let (nodes, warning) = replicas::place(service, added, world, loads);
-        self.findings.extend(warning.map(|warning| replicas::finding(warning, service, world)));
+        self.findings.extend(warning.map(|warning| warning.about(&[service], world)));
         if self.is_image_gone(service) {
             let message = "the registry does not have its image: a new task starts only where it is cached";
             let hint = "push the image again, or change to one that exists";
@@ -217,9 +211,8 @@ impl Planner<'_> {
         if nodes.is_empty() {
             notes.push("no node has room now".to_owned());
         } else if lands.is_empty() {
-            let names = nodes.iter().take(MOST).map(|name| clean(name)).collect::<Vec<_>>().join(", ");
-            let more = if nodes.len() > MOST { format!(" and {} more", nodes.len() - MOST) } else { String::new() };
-            notes.push(format!("room on {names}{more}"));
+            let names: Vec<String> = nodes.iter().map(|name| clean(name)).collect();
+            notes.push(format!("room on {}", join_names(&names, NAMED)));
         }
         (notes, lands)
     }
@@ -271,18 +264,15 @@ fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
 
 /// Describes which tasks end when a service is scaled down. `tasks` is its task history, and `running` the number that runs.
 fn shrinkage(tasks: &[Task], service: &Service, running: u64, (now, to): (u64, u64)) -> Vec<String> {
-    const MOST: usize = 6;
     if running == 0 {
         return vec!["no task runs now".to_owned(), "the logs of its past tasks are removed".to_owned()];
     }
     let ends = now - to;
     let noun = if ends == 1 { "1 task ends".to_owned() } else { format!("{ends} tasks end") };
     let slots = |tasks: &[&Task]| {
-        let mut slots: Vec<u64> = tasks.iter().filter_map(|task| task.slot).collect();
+        let mut slots: Vec<String> = tasks.iter().filter_map(|task| task.slot).map(|slot| slot.to_string()).collect();
         slots.dedup();
-        let names = slots.iter().take(MOST).map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        let more = if slots.len() > MOST { format!(" and {} more", slots.len() - MOST) } else { String::new() };
-        format!("{} {names}{more}", plural(slots.len(), "slot"))
+        format!("{} {}", plural(slots.len(), "slot"), join_names(&slots, NAMED))
     };
     let what = match scale_down(tasks, now, to) {
         _ if to == 0 => format!("{noun}: none is left"),

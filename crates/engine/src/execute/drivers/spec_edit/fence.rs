@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use super::{RETRY, Revision, SpecEditor, read};
-use crate::docker::{Docker, TaskFilter};
+use crate::docker::Docker;
 use crate::execute::drivers::Turn;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
@@ -82,10 +82,7 @@ async fn drops_last_copy(run: &ChangeRun, turn: Turn<'_>) -> bool {
     let Some(step) = turn.step.image() else { return false };
     let Some(copy) = step.parts.as_ref().and_then(|parts| parts.needed(turn.direction)) else { return false };
     let docker = &run.cluster.docker;
-    let (now, tasks) = tokio::join!(
-        docker.get_for_update(&step.service),
-        docker.tasks(TaskFilter::History(std::slice::from_ref(&step.service)))
-    );
+    let (now, tasks) = tokio::join!(docker.get_for_update(&step.service), docker.tasks_of(&step.service));
     let keeps_it = |task: &Task| {
         task.state == TaskState::Running
             && task.parts.as_ref().is_some_and(|all| PartsHash::of(&all.parts) == copy.template)
@@ -108,7 +105,7 @@ async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&
     if !service.is_rollout_paused() {
         return None;
     }
-    let tasks = docker.tasks(TaskFilter::History(std::slice::from_ref(&service.id))).await;
+    let tasks = docker.tasks_of(&service.id).await;
     let is_over = tasks.is_ok_and(|tasks| one_shot::is_paused_by_its_end(service, &tasks));
     (!is_over).then_some("has a paused rollout, and an update would resume it: finish the change instead")
 }

@@ -21,7 +21,6 @@ const SHOWN: usize = 12;
 /// The factor on the stuck limit for a wait that may end automatically.
 pub(crate) const BY_ITSELF: u32 = 5;
 
-/// The result of a watch.
 pub enum WatchEnd {
     Converged,
     Failed(Problem),
@@ -32,7 +31,6 @@ pub enum WatchEnd {
     Interrupted,
 }
 
-/// The watch over one step.
 pub struct Watch<'a> {
     pub turn: Turn<'a>,
     pub began: Duration,
@@ -186,9 +184,8 @@ impl<'a> Watch<'a> {
         self.arrived.is_some()
     }
 
-    /// Adds a note to the step.
     pub(crate) fn note(&self, run: &mut ChangeRun, text: String) {
-        run.emit(ChangeEventKind::Noted { unit: self.turn.at, text });
+        run.note(self.turn.at, text);
     }
 
     /// Reports the observed state of the step, if it has changed. The most important tasks come first.

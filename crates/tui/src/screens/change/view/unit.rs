@@ -291,7 +291,7 @@ impl ChangeView<'_> {
         } else {
             pen.column(StyleRole::Text, &middle(&service, 24), 25);
         }
-        pen.column(text, &clean(&task.state), 11).column(text, &middle(&clean(&task.node), 16), 17);
+        pen.column(text, &clean(task.word()), 11).column(text, &middle(&clean(&task.node), 16), 17);
         let span = task.since.map(|at| age(self.model.now.since(at)));
         let since = span.map(|span| if task.is_over() { format!("{span} ago") } else { format!("for {span}") });
         let since = since.unwrap_or_default();

@@ -118,7 +118,7 @@ fn running_on(world: &World, service: &ServiceId) -> String {
 fn task_line(task: &Task, model: &Model, theme: &Theme, room: usize) -> Line<'static> {
     let (sign, word, role) = symbols::task_state(model.world(), task, ascii(model));
     let mut pen = LineBuilder::new(theme, room.saturating_sub(1));
-    let at = task.since.or(task.created);
+    let at = task.state_since();
     let today = at.is_some_and(|at| at.date(model.offset) == model.now.date(model.offset));
     let when =
         at.map_or(String::new(), |at| if today { at.clock(model.offset) } else { format!("{} ago", ago(model, at)) });
