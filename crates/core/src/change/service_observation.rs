@@ -265,8 +265,7 @@ impl ServiceObservation<'_> {
             return waiting(&format!("{head}; one is on {host}, which does not respond ({state})"), true);
         }
         // A port or a maximum per node is taken until the old task has stopped: no reason to worry yet.
-        let stops = |old: &Task| old.state == TaskState::Running && old.desired > TaskState::Running;
-        let is_leaving = self.tasks.iter().any(|old| stops(old) && self.is_heard(old));
+        let is_leaving = self.tasks.iter().any(|old| old.lingers() && self.is_heard(old));
         match task.state {
             TaskState::Pending if is_leaving => {
                 waiting(&format!("{head}; the next is waiting for an old task to stop"), false)

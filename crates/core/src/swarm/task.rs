@@ -77,6 +77,11 @@ impl Task {
         !self.state.is_over() && self.desired > TaskState::Complete
     }
 
+    /// Returns whether it was told to stop, and its container still runs.
+    pub fn lingers(&self) -> bool {
+        self.is_stopping() && self.state == TaskState::Running
+    }
+
     /// Returns the time at which it entered its state. A task that is told to stop reports `running` once more, with a new time.
     pub fn state_since(&self) -> Option<Time> {
         self.since.or(self.created).filter(|_| !self.is_stopping())

@@ -245,9 +245,8 @@ impl TaskPollSelector {
     pub(super) fn history(&mut self, service: &ServiceId, tasks: &[Task]) {
         // Nobody knows when a task stops on a node that does not respond.
         let responds = |task: &Task| task.node.as_ref().is_some_and(|node| !self.bad_nodes.contains(node));
-        let stops = |task: &Task| task.is_stopping() && task.state == TaskState::Running;
-        let is_stopping = tasks.iter().any(|task| stops(task) && responds(task));
-        if tasks.iter().any(|task| stops(task) && !responds(task)) {
+        let is_stopping = tasks.iter().any(|task| task.lingers() && responds(task));
+        if tasks.iter().any(|task| task.lingers() && !responds(task)) {
             self.cut_off.insert(service.to_owned());
         }
         if let Some(noted) = self.services.get_mut(service) {

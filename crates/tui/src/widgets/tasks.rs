@@ -30,10 +30,7 @@ pub(crate) fn add_tasks(page: &mut DetailLines<'_>, model: &Model, (world, servi
         let place = tasks::place(world, task);
         let is_newest = slot.as_ref() != Some(&place);
         (slot, earlier) = (Some(place), if is_newest { 0 } else { earlier + 1 });
-        if is_newest
-            || (task.is_stopping() && task.state == TaskState::Running)
-            || (earlier <= FAILED && task.state.is_failure())
-        {
+        if is_newest || task.lingers() || (earlier <= FAILED && task.state.is_failure()) {
             listed.push((task, is_newest));
         }
     }
