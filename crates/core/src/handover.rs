@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::export;
 use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
-use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, GroupHistory, StepState, operator_name};
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState, operator_name};
 use crate::name_list::join_names;
 use crate::plan::Scope;
 use crate::registry::FactQuery;
@@ -262,7 +262,7 @@ fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
 
 fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     let mut all = Vec::new();
-    for entry in world.histories().filter_map(GroupHistory::unfinished) {
+    for entry in world.unfinished() {
         let (labels, id) = (&entry.slot.labels, &entry.slot.change);
         if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
             let (state, by) = (entry.outcome(), operator_name(&labels.by));

@@ -6,6 +6,7 @@ mod databases;
 mod degradation;
 mod former_services;
 mod health_table;
+mod histories;
 mod observation;
 mod other_edits;
 mod seen_crashes;
@@ -16,13 +17,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use former_services::FormerServices;
 use health_table::HealthTable;
+use histories::Histories;
 use seen_crashes::SeenCrashes;
 use services::ServiceTasks;
 
 use super::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
 use super::swarm::{Node, Service, Task};
 use super::time::Time;
-use crate::id::{NodeId, ServiceId};
+use crate::id::{ChangeId, NodeId, ServiceId};
 use crate::image::Platform;
 use crate::journal::{ChangeEntry, add_events};
 use crate::name_list::plural;
@@ -68,7 +70,7 @@ pub struct World {
     health: HealthTable,
     databases: databases::Databases,
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
-    histories: BTreeMap<String, GroupHistory>,
+    histories: Histories,
     /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
     events: Option<Vec<ExternalEvent>>,
     /// The times of which events may be missing, the oldest first.
@@ -103,7 +105,7 @@ impl World {
                 return BTreeSet::new();
             }
             Observation::Refreshed => {
-                self.histories.values_mut().for_each(GroupHistory::forget_missing);
+                self.histories.edit_each(|_| true, GroupHistory::forget_missing);
                 return BTreeSet::new();
             }
             Observation::Events(fresh) => return self.add_events(fresh),
@@ -166,12 +168,12 @@ impl World {
                 for slot in slots {
                     by_group.entry(slot.group_hash.clone()).or_default().push(slot);
                 }
-                for hash in self.histories.keys() {
+                for (hash, _) in self.histories.iter() {
                     by_group.entry(hash.clone()).or_default();
                 }
                 let touched = by_group.values().flatten().filter_map(ChangeSlot::group).collect();
                 for (hash, slots) in by_group {
-                    self.histories.entry(hash).or_default().learn_all(slots, now);
+                    self.histories.edit(hash, |history| history.learn_all(slots, now));
                 }
                 // Also of groups whose changes are all gone.
                 self.count_all_missing();
@@ -183,33 +185,31 @@ impl World {
             }
             Observation::ChangeSlot(slot) => {
                 let touched = slot.group().into_iter().collect();
-                self.histories.entry(slot.group_hash.clone()).or_default().learn_slot(*slot, now);
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_slot(*slot, now));
                 touched
             }
             Observation::Silent(slot) => {
                 let touched = slot.group().into_iter().collect();
-                self.histories.entry(slot.group_hash.clone()).or_default().learn_silence(*slot, now);
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_silence(*slot, now));
                 touched
             }
             Observation::Record { change, record } => {
                 let touched = record.iter().map(|record| record.plan.group.clone()).collect();
-                for history in self.histories.values_mut() {
-                    if history.newest_first().any(|entry| entry.slot.change == change) {
-                        history.learn_record(&change, record.as_deref().cloned());
-                    }
-                }
+                self.histories.edit_each(
+                    |history| history.has(&change),
+                    |history| history.learn_record(&change, record.as_deref().cloned()),
+                );
                 touched
             }
             Observation::UnreadableRecord { change, record } => {
-                for history in self.histories.values_mut() {
-                    if history.newest_first().any(|entry| entry.slot.change == change) {
-                        history.learn_unreadable(&change, record.clone());
-                    }
-                }
+                self.histories.edit_each(
+                    |history| history.has(&change),
+                    |history| history.learn_unreadable(&change, record.clone()),
+                );
                 BTreeSet::new()
             }
             Observation::Sightings { group, sightings, known_here } => {
-                self.histories.entry(group.hash()).or_default().learn_sightings(sightings, known_here);
+                self.histories.edit(group.hash(), |history| history.learn_sightings(sightings, known_here));
                 [group].into()
             }
             _ => BTreeSet::new(),
@@ -302,7 +302,19 @@ impl World {
 
     /// Iterates over the changes of all groups, also of groups whose services were removed.
     pub fn histories(&self) -> impl Iterator<Item = &GroupHistory> {
-        self.histories.values()
+        self.histories.iter().map(|(_, history)| history)
+    }
+
+    /// Iterates over the unfinished changes of all groups, without visiting the other groups.
+    pub fn unfinished(&self) -> impl Iterator<Item = &ChangeEntry> {
+        self.histories.open().filter_map(GroupHistory::unfinished)
+    }
+
+    /// Iterates over the changes whose records the rows of existing groups still need.
+    pub fn unread_records(&self) -> impl Iterator<Item = &ChangeId> {
+        let exists =
+            |entry: &&ChangeEntry| entry.slot.group().is_some_and(|group| self.members(&group).next().is_some());
+        self.histories.open().filter_map(GroupHistory::unread_record).filter(exists).map(|entry| &entry.slot.change)
     }
 
     /// Returns the name of a task's service; its id if the service is gone.

@@ -11,7 +11,6 @@ use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{NodeCondition, changed_since_good};
 use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
-use pinnace_core::journal::GroupHistory;
 use pinnace_core::sanitize::{clean, quoted};
 use pinnace_core::selector;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
@@ -79,7 +78,7 @@ fn hint_at_returned(session: &Session, status: &StatusOutput) {
 /// Prints which changes are unfinished.
 fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
     let cluster = session.option();
-    for entry in world.histories().filter_map(GroupHistory::unfinished) {
+    for entry in world.unfinished() {
         let (id, labels) = (&entry.slot.change, &entry.slot.labels);
         if only.is_none_or(|only| labels.group == only.to_string()) {
             let text =

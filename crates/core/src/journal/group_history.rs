@@ -239,6 +239,16 @@ impl GroupHistory {
         self.newest_first().find(|entry| !entry.slot.labels.state.is_terminal())
     }
 
+    pub(crate) fn has(&self, change: &ChangeId) -> bool {
+        self.newest_first().any(|entry| entry.slot.change == *change)
+    }
+
+    /// Returns the change whose record is needed next and not read yet: the newest one, else that which set the pins in force.
+    pub(crate) fn unread_record(&self) -> Option<&ChangeEntry> {
+        let needed = [self.newest(), self.in_force()];
+        needed.into_iter().flatten().find(|entry| entry.record.is_none() && !self.is_gone(entry))
+    }
+
     /// Returns the newest change that is done: its pin document is in force.
     pub fn in_force(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| entry.slot.labels.state == ChangeState::Done)

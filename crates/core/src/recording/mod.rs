@@ -171,9 +171,6 @@ pub fn reads_closely(world: &World, unused_for: Duration) -> bool {
         state != HealthState::Missing
             && (state.is_trouble() || matches!(state, HealthState::Updating | HealthState::Starting))
     };
-    let is_busy = || {
-        world.histories().any(|history| history.unfinished().is_some())
-            || world.states().any(|(state, _)| is_changing(state))
-    };
+    let is_busy = || world.unfinished().next().is_some() || world.states().any(|(state, _)| is_changing(state));
     unused_for < READ_CLOSELY || (unused_for < IN_USE && is_busy())
 }

@@ -1,6 +1,6 @@
 //! The state of a whole cluster in numbers.
 
-use pinnace_core::journal::{ChangeEntry, GroupHistory};
+use pinnace_core::journal::ChangeEntry;
 use pinnace_core::name_list::plural;
 use pinnace_core::swarm::{GroupKey, HealthState, NodeState};
 use pinnace_core::world::ConnectionState;
@@ -122,7 +122,7 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
         })
     };
     let exists = |group: &GroupKey| *group == GroupKey::nodes() || world.members(group).next().is_some();
-    let open = world.histories().filter_map(GroupHistory::unfinished).filter(|entry| !own(entry));
+    let open = world.unfinished().filter(|entry| !own(entry));
     let open = open.filter(|entry| entry.slot.group().is_some_and(|group| exists(&group)));
     let (elsewhere, unfinished): (Vec<_>, Vec<_>) = open.partition(|entry| runs_elsewhere(entry));
     (elsewhere.len(), unfinished.len())

@@ -22,8 +22,7 @@ use std::time::Duration;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::history::{changed_since_good, condition_queries, drift, returned};
-use pinnace_core::id::{ChangeId, NodeId, ServiceId};
-use pinnace_core::journal::{ChangeEntry, GroupHistory};
+use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::plan::Scope;
 use pinnace_core::registry::FactQuery;
 use pinnace_core::sanitize::clean;
@@ -718,10 +717,7 @@ pub(crate) fn visible<'a>(
 /// cluster, the records that say who drained a node count too.
 pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let world = &model.clusters[cluster].world;
-    let exists = |group: &GroupKey| world.members(group).next().is_some();
-    let unread = world.histories().filter_map(newest_unread);
-    let records = unread.filter(|(entry, _)| entry.slot.group().is_some_and(|group| exists(&group)));
-    let mut wants: BTreeSet<FactQuery> = records.map(|(_, change)| FactQuery::Record(change)).collect();
+    let mut wants: BTreeSet<FactQuery> = world.unread_records().cloned().map(FactQuery::Record).collect();
     wants.extend(model.clusters[cluster].returned.queries());
     if cluster == model.active {
         wants.extend(condition_queries(world).into_iter().chain(of_details(model, fleet)));
@@ -743,14 +739,4 @@ fn of_details(model: &Model, fleet: &FleetState) -> BTreeSet<FactQuery> {
     let service = fleet.row().and_then(FleetRow::service).and_then(|row| world.services.get(row.service.as_ref()?));
     wants.extend(service.map(|service| network_queries(world, service)).unwrap_or_default());
     wants
-}
-
-/// Returns the newest change of a group with the id of the change whose record is needed and not read yet: the newest
-/// one, else that which set the pins in force.
-fn newest_unread(history: &GroupHistory) -> Option<(&ChangeEntry, ChangeId)> {
-    let newest = history.newest()?;
-    if newest.record.is_none() && !history.is_gone(newest) {
-        return Some((newest, newest.slot.change.clone()));
-    }
-    history.pins().err().map(|change| (newest, change.to_owned()))
 }

@@ -24,7 +24,9 @@ fn counted_keys(state: &mut State) {
 
 fn press_keys_in(services: usize, are_failing: bool) {
     let service = |at: usize| {
-        let one = One::new(&format!("s{}_x{at}", at / 10), "r.example/app:1", 1).stack(&format!("s{}", at / 10));
+        // Names of one length fill both screens alike, and small groups bring out work that is done for each group.
+        let stack = format!("s{:03}", at / 5);
+        let one = One::new(&format!("{stack}_x{at:04}"), "r.example/app:1", 1).stack(&stack);
         if are_failing {
             one.task("mgr-1", TaskState::Rejected, 60, "No such image: r.example/app:1")
         } else {

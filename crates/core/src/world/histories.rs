@@ -1,0 +1,73 @@
+//! The change logs of all groups, with an index of the few that every key and frame looks at.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::journal::GroupHistory;
+
+/// The change logs by the hashes of their groups.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Histories {
+    all: BTreeMap<String, GroupHistory>,
+    /// Those with an unfinished change or an unread record.
+    open: BTreeSet<String>,
+}
+
+impl Histories {
+    pub(super) fn get(&self, hash: &str) -> Option<&GroupHistory> {
+        self.all.get(hash)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&String, &GroupHistory)> {
+        self.all.iter()
+    }
+
+    pub(super) fn open(&self) -> impl Iterator<Item = &GroupHistory> {
+        self.open.iter().filter_map(|hash| self.all.get(hash))
+    }
+
+    /// Edits the log of a group, which is made if there is none.
+    pub(super) fn edit(&mut self, hash: String, edit: impl FnOnce(&mut GroupHistory)) {
+        let history = self.all.entry(hash.clone()).or_default();
+        edit(history);
+        if history.unfinished().is_some() || history.unread_record().is_some() {
+            self.open.insert(hash);
+        } else {
+            self.open.remove(&hash);
+        }
+    }
+
+    /// Edits the logs that are `chosen`.
+    pub(super) fn edit_each(&mut self, chosen: impl Fn(&GroupHistory) -> bool, edit: impl Fn(&mut GroupHistory)) {
+        let hashes: Vec<_> = self.iter().filter(|(_, history)| chosen(history)).map(|(hash, _)| hash.clone()).collect();
+        for hash in hashes {
+            self.edit(hash, &edit);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::journal::ChangeSlot;
+    use crate::sample::NOW;
+
+    #[test]
+    fn a_group_is_open_while_its_change_runs_or_its_record_is_unread() {
+        let mut histories = Histories::default();
+        let learn = |histories: &mut Histories, state: &str| {
+            let labels = [("pinnace.v", "1"), ("pinnace.change", "c"), ("pinnace.state", state)];
+            let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+            let slot = ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap();
+            histories.edit("0123".to_owned(), |history| history.learn_slot(slot, NOW));
+        };
+        learn(&mut histories, "running");
+        histories.edit_each(|_| true, |history| history.learn_record(&"c".into(), None));
+        assert_eq!(histories.open().count(), 1, "it runs");
+        learn(&mut histories, "done");
+        assert_eq!(histories.open().count(), 0, "it has ended, and has no record to read");
+        histories.edit_each(|_| true, GroupHistory::forget_missing);
+        assert_eq!(histories.open().count(), 1, "its record is to be read again");
+        histories.edit_each(|_| true, |history| history.learn_all(Vec::new(), NOW));
+        assert_eq!(histories.open().count(), 0, "it was pruned");
+    }
+}
