@@ -7,7 +7,7 @@ use pinnace_core::change::{
     StepProgress, WHOLE,
 };
 use pinnace_core::journal::StepState;
-use pinnace_core::plan::Plan;
+use pinnace_core::plan::{Plan, Step};
 use pinnace_core::sanitize::clean;
 use pinnace_core::time::Time;
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -75,7 +75,8 @@ impl Printer<'_> {
     fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
         match &event.kind {
             ChangeEventKind::Tasks { unit, waits, .. } => {
-                let text = format!("{}: waiting: {waits}", self.name(*unit));
+                let lead = if waits.starts_with("waiting ") { "" } else { "waiting: " };
+                let text = format!("{}: {lead}{waits}", self.name(*unit));
                 let known = self.wait.take().filter(|wait| wait.text == text);
                 self.wait = known.or((!waits.is_empty()).then_some(Wait { text, since: event.at, is_told: false }));
             }
@@ -104,13 +105,13 @@ impl Printer<'_> {
                 if *state == StepState::Failed && step.failure.is_some() && !self.is_verbose {
                     return None;
                 }
-                let took = if self.is_verbose { took(step) } else { String::new() };
+                let took = if self.is_verbose { took(step, plan.steps.get(*unit)) } else { String::new() };
                 let checked = step.checked.as_ref().filter(|_| *state == StepState::Done);
                 let checked = checked.map(|text| format!(": {text}")).unwrap_or_default();
                 about(unit, &format!("{}{took}{checked}", state.label()))
             }
-            ChangeEventKind::Phase { unit, phase, .. } if self.is_verbose => {
-                about(unit, &format!("{} …", phase.label()))
+            ChangeEventKind::Phase { unit, phase, direction } if self.is_verbose => {
+                about(unit, &format!("{} …", phase.label_in(plan.steps.get(*unit), *direction)))
             }
             ChangeEventKind::Failed { unit, why, .. } => about(unit, &format!("failed: {why}")),
             ChangeEventKind::Trouble { text } if text.is_empty() => return None,
@@ -176,9 +177,11 @@ pub fn compare(out: &Out, comparison: &Comparison) {
 }
 
 /// Formats the phases of a step: ` (update 0.1 s, starting 6.2 s)`; empty while one is running.
-fn took(step: &StepProgress) -> String {
+fn took(step: &StepProgress, planned: Option<&Step>) -> String {
     let steps: Vec<_> = step.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
-    let text = |(phase, took): &(StepPhase, Duration)| format!("{} {:.1} s", phase.label(), took.as_secs_f64());
+    let text = |(phase, took): &(StepPhase, Duration)| {
+        format!("{} {:.1} s", phase.label_in(planned, step.direction), took.as_secs_f64())
+    };
     match steps.into_iter().collect::<Option<Vec<_>>>() {
         Some(steps) if !steps.is_empty() => format!(" ({})", steps.iter().map(text).collect::<Vec<_>>().join(", ")),
         _ => String::new(),

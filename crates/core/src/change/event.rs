@@ -1,9 +1,11 @@
 //! The events of a change, the orders it accepts and the questions it asks.
 
+use std::cmp::Ordering;
+
 use serde::{Deserialize, Serialize};
 
 use crate::journal::{ChangeState, Direction, StepState};
-use crate::plan::Plan;
+use crate::plan::{Plan, Step};
 use crate::swarm::TaskState;
 use crate::time::Time;
 
@@ -47,6 +49,13 @@ impl StepPhase {
             Self::Settle => "watching",
             other => other.as_str(),
         }
+    }
+
+    /// Returns the operator's word for the phase of this step: one that takes replicas away starts nothing.
+    pub fn label_in(self, step: Option<&Step>, direction: Direction) -> &'static str {
+        let fewer = if direction == Direction::Forward { Ordering::Less } else { Ordering::Greater };
+        let stops = step.and_then(Step::replicas).is_some_and(|replicas| replicas.to.cmp(&replicas.from) == fewer);
+        if self == Self::Converge && stops { "stopping" } else { self.label() }
     }
 
     /// Returns the phase's word in JSON.

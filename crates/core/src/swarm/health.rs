@@ -260,6 +260,8 @@ impl<'a> HealthInput<'a> {
     /// Returns the state of a service that is finished or stopped as intended, or may be; `None` for all others.
     fn over(&self, running: u64, desired: u64) -> Option<HealthState> {
         match self.service.mode {
+            // Its volumes are not free before its last task has ended.
+            ServiceMode::Replicated(0) if running > 0 => return Some(HealthState::Updating),
             ServiceMode::Replicated(0) => return Some(HealthState::Stopped),
             ServiceMode::ReplicatedJob(wanted) if self.service.completed.unwrap_or(0) >= wanted => {
                 return Some(HealthState::Finished);
@@ -387,6 +389,9 @@ impl<'a> HealthInput<'a> {
     }
 
     fn waits(&self, state: HealthState, running: u64) -> Option<String> {
+        if self.is_scaled_to_zero() {
+            return Some("scaled to 0, but a task has not stopped yet".to_owned());
+        }
         let no_node = || self.no_node().filter(|_| running == 0);
         no_node().or_else(|| self.task_waits(state)).or_else(|| self.idle_rollout())
     }
@@ -439,6 +444,9 @@ impl<'a> HealthInput<'a> {
             let update = self.service.update.as_ref().filter(|update| is_least && !is_over(&update.state));
             return update.and_then(|update| update.started).map_or((at, is_least), |started| (Some(started), false));
         }
+        if state == HealthState::Updating && self.is_scaled_to_zero() {
+            return (self.service.updated, false);
+        }
         if state == HealthState::Updating {
             return (self.service.update.as_ref().and_then(|update| update.started), false);
         }
@@ -462,13 +470,20 @@ impl<'a> HealthInput<'a> {
             let wants_none = self.service.mode == ServiceMode::Global && self.service.desired == Some(0);
             return if wants_none { 0 } else { self.service.running.unwrap_or(0) };
         }
+        if self.is_scaled_to_zero() {
+            return self.tasks.iter().filter(|task| self.is_running(task)).count() as u64;
+        }
         self.wanted().filter(|task| self.is_running(task)).count() as u64
     }
 
-    /// Counts the running tasks with the spec's image; `None` if no task was read, and for a job, whose tasks all have it.
+    fn is_scaled_to_zero(&self) -> bool {
+        self.service.mode == ServiceMode::Replicated(0)
+    }
+
+    /// Counts the running tasks with the spec's image; `None` if no task was read, and where none is replaced: in a job, or at 0 replicas.
     fn fresh(&self) -> Option<u64> {
         let image = self.service.image();
-        (!self.tasks.is_empty() && !self.is_job())
+        (!self.tasks.is_empty() && !self.is_job() && !self.is_scaled_to_zero())
             .then(|| self.wanted().filter(|task| self.is_running(task) && task.image == image).count() as u64)
     }
 

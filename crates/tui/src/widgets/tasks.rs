@@ -108,11 +108,10 @@ pub(crate) fn named_task_image(task: &Task, cells: usize) -> String {
 /// Appends the error of a task in this style, or else the engine's message.
 pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole) {
     if task.error.is_empty() {
-        // The message of a running task is `started`.
-        pen.put(
-            StyleRole::Dim,
-            &if task.state == TaskState::Running { String::new() } else { clean(&task.end_note()) },
-        );
+        // The message of a running task is `started`, and that of a ready one `prepared`.
+        if !matches!(task.state, TaskState::Running | TaskState::Ready) {
+            pen.put(StyleRole::Dim, &clean(&task.end_note()));
+        }
     } else {
         // The engine writes `task: non-zero exit (1)`.
         let exit = task.exit_code.filter(|_| task.error.starts_with("task: non-zero exit"));

@@ -109,6 +109,27 @@ async fn a_change_is_not_done_while_two_servers_run_and_says_that_they_did() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_database_is_not_called_stopped_while_its_server_runs() {
+    let swarm = slow_to_stop(50);
+    let operator = swarm.at("node-1");
+    let mut desk = Desk::open(&operator, (120, 40));
+    desk_at(&mut desk, "db").await;
+    meddle(&swarm, "db", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
+    desk.wait("the task that stops", 10, |text| text.contains("1/0") && text.contains("has not stopped yet")).await;
+    desk.pass(30_000, |desk| assert!(!desk.text().contains("○ stopped"), "{}", desk.text())).await;
+    let said = operator.run(&["status", "db"]).await;
+    assert!(said.out.contains("updating") && said.out.contains("1/0"), "{said:?}");
+    desk.wait("its end", 30, |text| text.contains("○ stopped") && text.contains("0/0")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_to_fewer_replicas_is_said_to_stop_tasks() {
+    let said = slow_to_stop(50).at("node-1").run(&["scale", "db=0", "--ack", "--verbose"]).await.exit(0);
+    assert!(said.has("db: stopping …") && said.has("db: waiting for the task on node-1 to stop"), "{said:?}");
+    assert!(!said.has("starting"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_task_that_is_slow_to_stop_is_shown_until_it_has_ended() {
     let is_stopping = |text: &str| text.contains("stopping");
     for (keys, replicas) in [("", 0), ("enter", 0), ("", 1), ("d a", 1)] {

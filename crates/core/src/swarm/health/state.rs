@@ -23,7 +23,7 @@ pub enum HealthState {
     HeldLong,
     /// Some tasks are new, and the others wait for a decision.
     Held,
-    /// A rollout is in progress.
+    /// A rollout is in progress, or the last tasks of a service are stopping.
     Updating,
     /// Tasks that were asked for just now do not run yet.
     Starting,
@@ -33,7 +33,7 @@ pub enum HealthState {
     Ok,
     /// A job or one-shot service that ran to its end.
     Finished,
-    /// A replicated service that is scaled to 0.
+    /// A replicated service that is scaled to 0, and of which no task runs.
     Stopped,
 }
 

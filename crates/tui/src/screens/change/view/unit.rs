@@ -214,12 +214,13 @@ impl ChangeView<'_> {
             is_open && (verifies || *phase != StepPhase::Verify)
         };
         for phase in StepPhase::ALL.into_iter().filter(is_shown) {
+            let label = phase.label_in(planned, step.direction);
             match steps.iter().rev().find(|(known, ..)| *known == phase) {
-                None => pen.put(StyleRole::Dim, &format!("{} {}", self.sign("·", "."), phase.label())),
+                None => pen.put(StyleRole::Dim, &format!("{} {label}", self.sign("·", "."))),
                 Some((_, from, Some(took))) if !(failed && step.ended.is_some_and(|end| end.since(*from) == *took)) => {
                     let took = if took.as_secs() == 0 { String::new() } else { format!(" {}", short(*took)) };
                     pen.put(StyleRole::Ok, self.sign("✓", "+"))
-                        .put(StyleRole::Text, &format!(" {}", phase.label()))
+                        .put(StyleRole::Text, &format!(" {label}"))
                         .put(StyleRole::Dim, &took)
                 }
                 Some((_, from, over)) => {
@@ -229,7 +230,7 @@ impl ChangeView<'_> {
                         (self.sign("◐", ">"), StyleRole::Updating)
                     };
                     let since = span(over.unwrap_or_else(|| self.model.now.since(*from)));
-                    pen.put(role, sign).put(role, &format!(" {} {since}", phase.label()))
+                    pen.put(role, sign).put(role, &format!(" {label} {since}"))
                 }
             };
             pen.gap(if self.room < 100 { 1 } else { 3 });
