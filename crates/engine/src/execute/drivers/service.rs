@@ -123,7 +123,13 @@ impl Reading {
     /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
     pub(super) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
-        let read = match tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes()) {
+        let (revision, mut tasks, nodes) = tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes());
+        // The list may be older than the engine's verdict, and then lacks the failed task that explains it.
+        if revision.as_ref().is_ok_and(|now| now.service.is_rollout_paused() || now.service.is_rolled_back_by_engine())
+        {
+            tasks = docker.tasks_of(id).await;
+        }
+        let read = match (revision, tasks, nodes) {
             (Err(fault), ..) if fault.is_not_found() => {
                 return Err(Some(WatchEnd::Superseded(ServiceRevision::removed())));
             }
