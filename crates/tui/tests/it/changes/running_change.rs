@@ -331,15 +331,18 @@ fn a_pause_names_what_else_needs_attention() {
     let text = lines_of(&state).join("\n");
     assert!(text.contains("storefront-n2-host-3 needs attention now."), "{text}");
     assert!(text.contains("Another client changed storefront-n2-host-3 since the plan was made."), "{text}");
-    let mut state = paused();
-    let stop = |service: &mut Service| {
-        (service.mode, service.rest) = (ServiceMode::Replicated(0), UntouchedHash("stopped".into()));
-    };
-    let seen = edited(&state, stop, None);
-    send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
-    let text = lines_of(&state).join("\n");
-    assert!(text.contains("storefront-n2-host-3 is stopped."), "{text}");
-    assert!(text.contains("Another client changed storefront-n2-host-3 since the plan was made."), "{text}");
+    for (running, word) in [(1, "stopping"), (0, "stopped")] {
+        let mut state = paused();
+        let stop = |service: &mut Service| {
+            (service.mode, service.rest) = (ServiceMode::Replicated(0), UntouchedHash("stopped".into()));
+            service.running = Some(running);
+        };
+        let seen = edited(&state, stop, None);
+        send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
+        let text = lines_of(&state).join("\n");
+        assert!(text.contains(&format!("storefront-n2-host-3 is {word}.")), "{text}");
+        assert!(text.contains("Another client changed storefront-n2-host-3 since the plan was made."), "{text}");
+    }
 }
 
 #[test]

@@ -11,7 +11,7 @@ use pinnace_core::journal::{ChangeState, StepState};
 use pinnace_core::name_list::join_names;
 use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService};
 use pinnace_core::sanitize::clean;
-use pinnace_core::swarm::{HealthState, Service, Task, TaskState};
+use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
@@ -222,6 +222,11 @@ impl<'a> ChangeView<'a> {
         self.attention(&ids, lines);
         let stopped = self.names(&ids, |state| state == HealthState::Stopped);
         self.sentence(&stopped, ("is stopped", "are stopped"), lines);
+        let wants_none =
+            |id: &&ServiceId| world.services.get(*id).is_some_and(|it| it.mode == ServiceMode::Replicated(0));
+        let stopping =
+            self.names(&ids.into_iter().filter(wants_none).collect(), |state| state == HealthState::Updating);
+        self.sentence(&stopping, ("is stopping", "are stopping"), lines);
         self.edited_to_come(lines);
     }
 
