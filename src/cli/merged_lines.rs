@@ -45,6 +45,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let mut deadline = None;
     loop {
         tokio::select! {
+            biased;
             done = running.next() => match done {
                 None => break,
                 Some((cluster, done)) => {
@@ -56,11 +57,11 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
                 }
             },
             () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => break,
-            Some(line) = lines.recv() => merger.take(line),
             _ = ticks.tick() => if !merger.print_due() {
                 // The output was closed.
                 return Ok(Exit::Done);
             },
+            Some(line) = lines.recv() => merger.take(line),
         }
     }
     while let Ok(line) = lines.try_recv() {

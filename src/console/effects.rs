@@ -170,9 +170,11 @@ impl EffectRunner {
 
     fn execute(&mut self, cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy) {
         let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-        let (change, (orders, given)) = (change_id(&admitted), mpsc::unbounded_channel());
+        let process = task.watch.cluster.docker.process();
+        let options = ExecuteOptions::new(process, &self.settings, mode);
+        let (change, (orders, given)) = (change_id(process, &admitted), mpsc::unbounded_channel());
         let runner = ChangeRunner { cluster, task, change: change.clone(), inbox: self.inbox.clone() };
-        let task = self.handle.spawn(runner.carry_out(admitted, ExecuteOptions::new(&self.settings, mode), given));
+        let task = self.handle.spawn(runner.carry_out(admitted, options, given));
         self.changes.insert(change, RunningChange { orders, task });
     }
 

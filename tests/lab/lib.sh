@@ -24,12 +24,13 @@ own_engine() { dockerd --version 2>/dev/null | sed -n 's/^Docker version \([0-9]
 # engine_root VERSION: where the packages of an engine are unpacked that is not the machine's own.
 engine_root() { echo "${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/pinnace-lab/engine-$1"; }
 
-# lab_names [NAME]: everything a lab owns is named after it, so that labs of two checkouts do not meet.
+# lab_names [NAME]: everything a lab owns is named after it, so that labs of two checkouts do not meet. With
+# PINNACE_LAB_SPARE set, the names are those of the lab's spare one.
 lab_names() {
     LAB_NAME=${1:-${PINNACE_LAB_NAME:-}}
     LAB_NAME_GIVEN=$LAB_NAME
     [ -n "$LAB_NAME" ] || LAB_NAME="checkout:$(cd "$HERE/../.." && pwd -P)"
-    LAB_ID=$(printf %s "$LAB_NAME" | sha256sum | cut -c1-8)
+    LAB_ID=$(printf %s "$LAB_NAME${PINNACE_LAB_SPARE:+:spare}" | sha256sum | cut -c1-8)
     local tmp=${TMPDIR:-/tmp}
     tmp=$(cd "$tmp" && pwd -P) || die "no such folder: ${TMPDIR:-/tmp}"
     LAB="$tmp/pinnace-lab-$LAB_ID"
@@ -62,7 +63,7 @@ boot_id() { cat /proc/sys/kernel/random/boot_id; }
 
 # is_ours PID: alive, and its command line names the lab's folder.
 is_ours() {
-    [ -n "${1:-}" ] && [ -r "/proc/$1/cmdline" ] && tr '\0' ' ' <"/proc/$1/cmdline" 2>/dev/null | grep -qF "$LAB/"
+    [ -n "${1:-}" ] && [ -r "/proc/$1/cmdline" ] && tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline" | grep -qF "$LAB/"
 }
 # pid_of FILE: the pid in it, if that process is ours.
 pid_of() {

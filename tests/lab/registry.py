@@ -1,5 +1,7 @@
 """What the image maker says to a registry: blobs and manifests over plain HTTP. Python's standard library only."""
 import base64
+import contextlib
+import fcntl
 import functools
 import hashlib
 import http.client
@@ -64,30 +66,45 @@ class Registry:
             raise RegistryError(f"{method} http://{self.host}{path}: {reply.status} {data[:300].decode(errors='replace')}")
         return reply.status, reply.headers, data
 
+    @contextlib.contextmanager
+    def turn(self, repo):
+        """The registry rewrites a repository's links in place, and whoever reads one meanwhile finds it empty. So writers of
+        one repository take turns, and write nothing that is there already."""
+        folder = os.environ.get("PINNACE_LAB") or os.environ.get("TMPDIR") or "/tmp"
+        with open(os.path.join(folder, f"push-{sha256(f'{self.host}/{repo}'.encode())[7:23]}.lock"), "w") as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            yield
+
     def has_blob(self, repo, digest):
         return self.request("HEAD", f"/v2/{repo}/blobs/{digest}", want=(200, 404))[0] == 200
 
     def put_blob(self, repo, data, media_type, mount_from=None):
         """Uploads unless it is there; returns the descriptor. `data` may be a descriptor, with `mount_from` a repo."""
+        digest = data["digest"] if isinstance(data, dict) else sha256(data)
+        with self.turn(repo):
+            if not self.has_blob(repo, digest):
+                self.upload(repo, digest, data, mount_from)
         if isinstance(data, dict):
-            digest = data["digest"]
-            self.request("POST", f"/v2/{repo}/blobs/uploads/?mount={digest}&from={mount_from}", b"", want=(201,))
             return {**data, "mediaType": media_type}
-        digest = sha256(data)
-        if not self.has_blob(repo, digest):
-            _, headers, _ = self.request("POST", f"/v2/{repo}/blobs/uploads/", b"", want=(202,))
-            to = urllib.parse.urlsplit(headers["Location"])
-            query = (to.query + "&" if to.query else "") + "digest=" + digest
-            octets = {"Content-Type": "application/octet-stream"}
-            self.request("PUT", f"{to.path}?{query}", data, octets, want=(201,))
         return {"mediaType": media_type, "digest": digest, "size": len(data)}
+
+    def upload(self, repo, digest, data, mount_from):
+        if isinstance(data, dict):
+            self.request("POST", f"/v2/{repo}/blobs/uploads/?mount={digest}&from={mount_from}", b"", want=(201,))
+            return
+        _, headers, _ = self.request("POST", f"/v2/{repo}/blobs/uploads/", b"", want=(202,))
+        to = urllib.parse.urlsplit(headers["Location"])
+        query = (to.query + "&" if to.query else "") + "digest=" + digest
+        self.request("PUT", f"{to.path}?{query}", data, {"Content-Type": "application/octet-stream"}, want=(201,))
 
     def put_manifest(self, repo, tag, manifest):
         """Returns the descriptor. Without a tag it goes in by its digest."""
         data = to_json(manifest)
         digest = sha256(data)
         path = f"/v2/{repo}/manifests/{tag or digest}"
-        self.request("PUT", path, data, {"Content-Type": manifest["mediaType"]}, want=(201,))
+        with self.turn(repo):
+            if self.digest(repo, tag or digest) != digest:
+                self.request("PUT", path, data, {"Content-Type": manifest["mediaType"]}, want=(201,))
         return {"mediaType": manifest["mediaType"], "digest": digest, "size": len(data)}
 
     def get_manifest(self, repo, reference):

@@ -49,6 +49,8 @@ def push_images():
         to = images.registry(host)
         # 401 is an answer too
         wait_for(f"the registry at {host}", lambda to=to: to.request("GET", "/v2/", want=None)[0], 20, 0.05)
+        if os.environ.get("PINNACE_LAB_SPARE"):
+            continue
         for ref, options in wanted.items():
             _, repo, tag = images.split_ref(f"{host}/{ref}")
             if to.digest(repo, tag) is None:

@@ -9,7 +9,7 @@ use super::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, RestartCondition, Role, Service, ServiceMode,
     SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy,
 };
-use super::time::Time;
+use super::time::{ClockOffset, Time};
 
 /// The moment at which the samples are taken: 2026-11-20T00:00:00Z.
 pub const NOW: Time = Time(1_795_132_800_000);
@@ -32,6 +32,8 @@ pub fn node(name: &str) -> Node {
         role: Role::Manager,
         leader: false,
         written: None,
+        clock_offset: ClockOffset::default(),
+        index: 1,
         reachability: Some("reachable".into()),
         availability: Availability::Active,
         state: NodeState::Ready,
@@ -80,7 +82,7 @@ pub fn service(name: &str, image: &str) -> Service {
         own_command: false,
         unreadable_log: None,
         update: None,
-        clock_offset: 0,
+        clock_offset: ClockOffset::default(),
         running: Some(1),
         desired: Some(1),
         completed: Some(0),

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A moment on the wall clock of one machine, in milliseconds since the Unix epoch.
+/// A moment on this machine's clock, in milliseconds since the Unix epoch.
 ///
-/// Wall clocks of different machines disagree: a `Time` is displayed, and never used to order writes.
+/// Wall clocks of different machines disagree: what the managers write is a [`SwarmTime`] until a [`ClockOffset`] converts it.
+/// A `Time` is displayed, and never used to order writes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(pub i64);
 
@@ -56,6 +57,52 @@ impl<'de> Deserialize<'de> for Time {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         Ok(Self::parse(&text).unwrap_or_default())
+    }
+}
+
+/// A moment on the clock of the swarm's leader, which dates all objects. It compares only with others of its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SwarmTime(Time);
+
+impl SwarmTime {
+    pub fn from_millis(since_epoch: i64) -> Self {
+        Self(Time(since_epoch))
+    }
+
+    /// Parses it like [`Time::parse`].
+    pub fn parse(text: &str) -> Option<Self> {
+        Time::parse(text).map(Self)
+    }
+
+    /// Returns the milliseconds since the Unix epoch, for a request to the engine.
+    pub fn millis(self) -> i64 {
+        self.0.0
+    }
+}
+
+/// How far the leader's clock is ahead of this machine's, in milliseconds. It is an estimate, and may be seconds off.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct ClockOffset(pub i64);
+
+impl ClockOffset {
+    /// Returns the offset that two readings of the same moment show.
+    pub fn between(theirs: SwarmTime, ours: Time) -> Self {
+        Self(theirs.millis() - ours.0)
+    }
+
+    pub fn to_local(self, at: SwarmTime) -> Time {
+        Time(at.millis().saturating_sub(self.0))
+    }
+
+    /// The inverse of [`Self::to_local`]: with the offset that an object was read with, it gives the exact time that was written.
+    pub fn to_swarm(self, at: Time) -> SwarmTime {
+        SwarmTime::from_millis(at.0.saturating_add(self.0))
+    }
+
+    /// Parses a time that the managers wrote, and converts it.
+    pub fn read(self, text: &str) -> Option<Time> {
+        SwarmTime::parse(text).map(|at| self.to_local(at))
     }
 }
 

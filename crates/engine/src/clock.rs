@@ -26,7 +26,7 @@ fn later(time: Time, by: Duration) -> Time {
 #[derive(Clone, Copy, Debug)]
 pub enum Clock {
     Machine,
-    /// Tokio's clock, starting at a time of the machine's clock: for a swarm within this process, whose time
+    /// Tokio's clock, from a given time on: for a swarm within this process, whose time
     /// can be skipped.
     Tokio {
         /// The wall-clock time at the start.
@@ -39,7 +39,12 @@ pub enum Clock {
 impl Clock {
     /// Makes a clock on tokio's time that starts now; must be called within a tokio runtime.
     pub fn tokio() -> Self {
-        Self::Tokio { wall: now(), began: tokio::time::Instant::now() }
+        Self::tokio_at(now())
+    }
+
+    /// Makes a clock on tokio's time that shows `wall` now.
+    pub fn tokio_at(wall: Time) -> Self {
+        Self::Tokio { wall, began: tokio::time::Instant::now() }
     }
 
     /// Returns the wall-clock time; for display only.

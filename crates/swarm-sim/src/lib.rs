@@ -22,6 +22,7 @@ mod serve;
 mod synthetic;
 mod world;
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
@@ -49,6 +50,7 @@ pub struct Sim {
     /// Sends the world's index on every change; event streams wait for it.
     moved: watch::Sender<u64>,
     wake: Arc<Notify>,
+    clients: AtomicU32,
 }
 
 #[derive(Debug)]
@@ -65,7 +67,7 @@ impl Sim {
         let clock = Clock::start(world.now(), scale);
         let (moved, _) = watch::channel(world.index());
         let state = Mutex::new(TaskState { world, faults: Faults::default(), awaited: None });
-        let sim = Arc::new(Self { state, clock, moved, wake: Arc::new(Notify::new()) });
+        let sim = Arc::new(Self { state, clock, moved, wake: Arc::new(Notify::new()), clients: AtomicU32::new(0) });
         tokio::spawn(drive(Arc::downgrade(&sim)));
         sim
     }
@@ -107,6 +109,11 @@ impl Sim {
         next.map(|next| self.clock.until(next))
     }
 
+    /// Returns the number of a new client, from 1: it stands in for a process id, which would differ from run to run.
+    pub fn next_client(&self) -> u32 {
+        self.clients.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
     /// Returns a receiver that is notified of every change of the world.
     pub fn follow(&self) -> watch::Receiver<u64> {
         self.moved.subscribe()
@@ -128,6 +135,7 @@ async fn drive(sim: Weak<Sim>) {
         let woken = Arc::clone(&held.wake);
         drop(held);
         tokio::select! {
+            biased;
             () = woken.notified() => {}
             () = tokio::time::sleep(rest) => {}
         }

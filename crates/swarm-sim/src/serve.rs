@@ -62,6 +62,7 @@ async fn connection(sim: Arc<Sim>, seat: ServerKind, io: Box<dyn Connection>) {
         std::future::pending::<()>().await;
     };
     tokio::select! {
+        biased;
         served = serving => drop(served),
         () = gone => {}
     }

@@ -144,7 +144,8 @@ pub async fn carry_out(
 
 /// Returns the options for applying a change: the defaults for its group, and the flags over them.
 fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs) -> ExecuteOptions {
-    let mut options = ExecuteOptions::new(&session.config.settings, default_policy(group, false));
+    let mut options =
+        ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, default_policy(group, false));
     options.mode.step = how.step;
     options.mode.on_failure = match how.on_failure {
         Some(OnFailureArg::RollBackAll) => OnFailure::RollBackAll,
@@ -178,7 +179,7 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
 
 /// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
 pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs, json: bool) -> Result<Exit, Failure> {
-    let (change, plan) = (change_id(&admitted), &admitted.plan().clone());
+    let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
     let start = start.map_err(|refusal| not_taken_over(&change, refusal))?;
     let options = options(session, &plan.group, how);

@@ -135,6 +135,7 @@ impl Printer<'_> {
             | ChangeEventKind::Asked { .. }
             | ChangeEventKind::Withdrawn
             | ChangeEventKind::Hold { .. }
+            | ChangeEventKind::Announced { .. }
             | ChangeEventKind::Compared { .. } => return None,
         })
     }

@@ -76,7 +76,7 @@ pub async fn run(
         return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
     }
     let admitted = admit_change(&session, request, how).await?;
-    if !is_given_up(&slot) && slot.held_unit().is_none() {
+    if !is_given_up(&slot, session.cluster.docker.process()) && slot.held_unit().is_none() {
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     apply::follow(&session, admitted, how, json).await

@@ -64,6 +64,7 @@ pub async fn run(stage: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     {
         let mut print = std::pin::pin!(printer.print_all(news));
         let read = tokio::select! {
+            biased;
             read = reader => read,
             // The output was closed.
             () = &mut print => return Ok(Exit::Done),
@@ -112,6 +113,7 @@ impl LogPrinter<'_> {
         let mut gaps = Vec::new();
         loop {
             tokio::select! {
+                biased;
                 next = news.recv() => match next {
                     None => break,
                     Some(LogNews::Lines { lines, .. }) if !is_complete => past.extend(lines),

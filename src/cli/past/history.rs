@@ -234,8 +234,9 @@ async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey
             && change.standing(None) == SlotPresence::HereOnly
             && only.is_none_or(|(group, scope)| change.group == *group && concerns(change, scope))
     });
-    // Ids start with the time (`UUIDv7`), so their order is that of their age.
-    mine.rev().map(|(id, change)| local_change(id, change)).collect()
+    let mut changes: Vec<_> = mine.map(|(id, change)| local_change(id, change)).collect();
+    changes.sort_by_key(|change| std::cmp::Reverse((change.at, change.seq)));
+    changes
 }
 
 fn concerns(change: &LoggedChange, scope: &Scope) -> bool {

@@ -11,8 +11,7 @@ use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_core::world::World;
-use pinnace_engine::execute::{StartRefusal, new_change};
-use pinnace_engine::identity;
+use pinnace_engine::execute::StartRefusal;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.
 const ROUNDS: usize = 20;
@@ -27,7 +26,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, j
         None => world.groups().map(|(group, _)| (group.clone(), Scope::Group)).collect(),
     };
     let settled = session.config.settings.settle();
-    let by = identity::operator();
+    let by = session.cluster.docker.process().operator();
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
     for (group, scope) in groups {
         learn(&session, &mut world, &group).await?;
@@ -41,7 +40,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, j
         if report.recorded.is_empty() {
             admit_journal_write(&session, named).await?;
         }
-        let record = record(&new_change(), &group, &world, &found);
+        let record = record(&session.cluster.docker.process().new_change(), &group, &world, &found);
         session.cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;
         report.recorded.extend(found.iter().map(|sighting| to_wire(&group, sighting)));
     }

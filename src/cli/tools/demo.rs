@@ -9,9 +9,11 @@ use crate::cli::connect::clusters::guard_of;
 use crate::cli::{Exit, Failure, settings, usage};
 use crate::console::{ConsoleCluster, ConsoleSetup};
 use pinnace_core::settings::ControlPlaneSettings;
+use pinnace_engine::clock::Clock;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
+use pinnace_engine::process::Process;
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryTransport};
 use pinnace_engine::version_manifest::VersionManifestLoader;
 use swarm_sim::{HUB, ServerKind, Sim, connect, demo_world, keep_moving, outside};
@@ -59,7 +61,8 @@ pub async fn run(common: &CommonArgs, record: Option<PathBuf>) -> Result<Exit, F
 fn cluster(name: &str, sim: &Arc<Sim>, read_only: bool) -> Result<Cluster, Failure> {
     let (engine, registry) = (Arc::clone(sim), Arc::clone(sim));
     let host = EngineAddress::Memory(Arc::new(move |_| connect(&engine, ServerKind::Engine(None))));
-    let docker = Docker::new(Endpoint { name: name.to_owned(), host }, read_only)?;
+    let docker =
+        Docker::new(Endpoint { name: name.to_owned(), host }, read_only)?.used_by(Process::real(Clock::tokio()));
     let dial = RegistryTransport::Memory(Arc::new(move |uri| {
         let name = uri.authority().map(ToString::to_string).unwrap_or_default();
         connect(&registry, ServerKind::Registry(Some(name.clone()))).map_err(|error| match error.kind() {

@@ -79,8 +79,9 @@ impl Drop for Shop {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_bad_build_reaches_one_replica_and_a_missing_layer_none() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let shop = Shop::up(&lab);
     let (before, policy) = (shop.group().tasks().remove(0), shop.policy());
 

@@ -23,8 +23,8 @@ struct Script {
 }
 
 impl Script {
-    fn start() -> Option<Self> {
-        let lab = Lab::get()?;
+    fn start() -> Self {
+        let lab = Lab::get();
         let folder = format!("it/custom/{}", name("pg"));
         let manifest = lab.push(&format!("{folder}/pgedge-postgres:{TAG}"), "sleep", &[]);
         let database = |name: String, hosts: &[usize]| {
@@ -45,16 +45,7 @@ impl Script {
         let config = format!("[manifest]\nfile = \"versions.json\"\nimage_repository_host = \"{host}\"\n");
         program.configure("config.toml", &config);
         let theirs = (beside.specs(), beside.tasks());
-        Some(Self {
-            repository: format!("{host}/pgedge-postgres"),
-            lab,
-            manifest,
-            ours,
-            beside,
-            theirs,
-            proxy,
-            program,
-        })
+        Self { repository: format!("{host}/pgedge-postgres"), lab, manifest, ours, beside, theirs, proxy, program }
     }
 
     fn push(&self, tag: &str) -> Image {
@@ -144,8 +135,9 @@ const N1: &str = "n1 on node-1, node-2, node-3";
 
 /// Cases 1 and 4: no image is named, or the manifest's. It runs in three services on three hosts, without warnings.
 #[test]
+#[ignore = "needs the lab"]
 fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
-    let Some(script) = Script::start() else { return };
+    let script = Script::start();
     let image = script.manifest.text.clone();
     assert_eq!(script.listed(&script.ours), vec![(image.clone(), "1/1".to_owned()); 3]);
     for edit in [script.body(None, None), script.program.file("image = 'manifest'\n")] {
@@ -168,8 +160,9 @@ fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
 
 /// Case 2: a missing image is refused with one finding; if another client deployed it, a single step rolls back.
 #[test]
+#[ignore = "needs the lab"]
 fn an_image_that_is_not_there_is_refused_and_undone() {
-    let Some(script) = Script::start() else { return };
+    let script = Script::start();
     let image = format!("{}:my-custom-image", script.repository);
     let file = script.body(Some(&image), None);
     let found = script.found(&["--pins", &file], 1);
@@ -198,8 +191,9 @@ fn an_image_that_is_not_there_is_refused_and_undone() {
 
 /// Case 3: one image for the database and one for its db node. The latter counts, and only it has to exist.
 #[test]
+#[ignore = "needs the lab"]
 fn the_db_nodes_image_wins() {
-    let Some(script) = Script::start() else { return };
+    let script = Script::start();
     let (db, node) = (format!("{}:db-level-image", script.repository), script.push("node-level-image"));
     let file = script.body(Some(&db), Some(&node.text));
     assert_eq!(heavy(&script.found(&["--pins", &file], 0)), Vec::<&String>::new());
@@ -223,8 +217,9 @@ fn the_db_nodes_image_wins() {
 
 /// Case 5: an update drops a failing image; the services fall back to the manifest's image in place, as planned.
 #[test]
+#[ignore = "needs the lab"]
 fn dropping_a_failing_image_mends_the_services_in_place() {
-    let Some(script) = Script::start() else { return };
+    let script = Script::start();
     let custom = script.push("my-custom-image");
     let ids = script.ids();
     script.json(&["apply", &script.ours.name, "--pin", &custom.text, "--settle", "0"], 0);
@@ -256,8 +251,9 @@ fn dropping_a_failing_image_mends_the_services_in_place() {
 
 /// Checks that a cleared pin without a manifest image keeps the running image, and that the console says so.
 #[test]
+#[ignore = "needs the lab"]
 fn a_cleared_pin_of_a_stack_keeps_what_runs() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/cleared/web:1.0.0", "sleep", &[]);
     let new = lab.push("it/cleared/web:1.1.0", "sleep", &["--label", "new=yes"]);
     let group = Group::stack(&lab, &[("web", &old.text)]);

@@ -1,16 +1,11 @@
 //! Drains of random worlds on a real swarm: what becomes of each task is what the plan said.
 
-use std::time::Instant;
+use std::ops::Range;
 
 use serde_json::{Value, json};
 
-use crate::lab::{Engine, Lab, Second, limit, wait_for};
+use crate::lab::{Engine, Lab, SpareLab, wait_for};
 use crate::support::drain_worlds::{Comparison, Lots, Offer, services};
-
-/// The number of worlds in a normal run, which takes about a minute.
-const WORLDS: u64 = 2;
-/// The number of worlds in `tests/run all`.
-const ALL: u64 = 12;
 
 fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
@@ -46,14 +41,6 @@ fn settled(engine: &Engine, seed: u64) -> Vec<Value> {
         (same, last) = (if is_calm { same + 1 } else { 0 }, now);
         (same >= READS).then_some(tasks)
     })
-}
-
-/// Removes all services, and waits until their tasks are gone.
-fn clear(engine: &Engine) {
-    for service in engine.get("/services").as_array().unwrap() {
-        engine.ask("DELETE", &format!("/services/{}", text(service, "/ID")), "");
-    }
-    wait_for("the end of all tasks", 60, || engine.get("/tasks").as_array().unwrap().is_empty().then_some(()));
 }
 
 /// Starts a rollout of an image that fails, and that the engine then pauses.
@@ -107,32 +94,31 @@ fn world(lab: &Lab, images: &[String; 2], seed: u64, compared: &mut Comparison) 
     for node in nodes {
         engine.set_availability(text(node, "/ID"), "active");
     }
-    clear(&engine);
 }
 
-#[test]
-fn what_a_drain_does_on_a_real_swarm_is_what_its_plan_says() {
-    if Lab::get().is_none() {
-        return;
-    }
-    let number = |name: &str| std::env::var(name).ok()?.parse::<u64>().ok();
-    let all = std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all");
-    let seeds = match number("PINNACE_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("PINNACE_WORLDS").unwrap_or(if all { ALL } else { WORLDS }),
-    };
-    let second = Second::up("drains");
-    let lab = &second.lab;
+fn drain_worlds(seeds: Range<u64>) {
+    let seeds = std::env::var("PINNACE_SEED").map_or(seeds, |seed| seed.parse().map(|seed| seed..seed + 1).unwrap());
+    let spare = SpareLab::take();
     let images = [("1", "sleep"), ("bad", "exit:3")]
-        .map(|(tag, does)| lab.push(&format!("it/drains/app:{tag}"), does, &[]).text);
-    clear(&lab.engine(1));
+        .map(|(tag, does)| spare.lab.push(&format!("it/drains/app:{tag}"), does, &[]).text);
     let mut compared = Comparison::default();
     for seed in seeds {
-        let began = Instant::now();
-        world(lab, &images, seed, &mut compared);
-        println!("world {seed}: {:.0} s, {} wrong", began.elapsed().as_secs_f64(), compared.wrong.len());
-        assert!(began.elapsed() < limit(120), "world {seed} took {:?}", began.elapsed());
+        println!("seed {seed}");
+        world(&spare.lab, &images, seed, &mut compared);
+        spare.remove_services();
     }
     println!("{}", compared.table());
     assert!(compared.wrong.is_empty(), "{} predictions: {:#?}", compared.wrong.len(), compared.wrong);
+}
+
+#[test]
+#[ignore = "needs the spare lab"]
+fn what_a_drain_does_on_a_real_swarm_is_what_its_plan_says() {
+    drain_worlds(0..1);
+}
+
+#[test]
+#[ignore = "belongs to `tests/run incidents`"]
+fn so_it_is_in_eleven_more_worlds() {
+    drain_worlds(1..12);
 }

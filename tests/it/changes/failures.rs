@@ -6,8 +6,9 @@ use crate::lab::{Group, Lab, Program, instance, part};
 use crate::support::proxy::{Act, Proxy, When};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_database_whose_new_image_exits() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, bad) = (lab.push("it/exits/pg:1", "sleep", &[]), lab.push("it/exits/pg:2", "exit:3", &[]));
     let group =
         Group::new(&lab, "database", |name| [1, 2, 3].map(|host| instance(&lab, name, "n1", host, &old.text)).into());
@@ -30,8 +31,9 @@ fn a_database_whose_new_image_exits() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_stack_whose_second_new_image_exits() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/half/app:1", "sleep", &[]), lab.push("it/half/app:2", "sleep", &[]));
     let bad = lab.push("it/half/app:3", "exit:3", &[]);
     let group = Group::stack(&lab, &[("a", &old.text), ("b", &old.text)]);
@@ -46,8 +48,9 @@ fn a_stack_whose_second_new_image_exits() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_somebody_changes_before_the_claim() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/stale/app:1", "sleep", &[]), lab.push("it/stale/app:2", "sleep", &[]));
     let group = Group::new(&lab, "stack", |name| vec![part(name, "a", &old.text, 0)]);
     let (service, engine, did) = (group.services[0].clone(), lab.engine(3), AtomicBool::new(false));
@@ -95,8 +98,9 @@ fn overtaken(lab: &Lab, second: bool) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_somebody_changes_meanwhile() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     std::thread::scope(|scope| {
         scope.spawn(|| overtaken(&lab, false));
         scope.spawn(|| overtaken(&lab, true));
@@ -106,8 +110,9 @@ fn a_service_that_somebody_changes_meanwhile() {
 /// Checks that a second operator learns whose change is running, and that a signal finishes the
 /// current unit and leaves the rest.
 #[test]
+#[ignore = "needs the lab"]
 fn one_change_at_a_time_and_a_signal_leaves_it_resumable() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/busy/app:1", "sleep", &[]), lab.push("it/busy/app:2", "healthy-after:2", &[]));
     let group = Group::stack(&lab, &[("a", &old.text), ("b", &old.text)]);
     let specs = group.specs();

@@ -1,4 +1,4 @@
-//! Real PostgreSQL under Patroni, with a writer that counts acknowledged rows. `PINNACE_STOPS=all` adds Patroni 4, members that
+//! Real PostgreSQL under Patroni, with a writer that counts acknowledged rows. `tests/run patroni` adds Patroni 4, members that
 //! only a job reaches, each first primary, and kills.
 
 use std::path::Path;
@@ -81,21 +81,19 @@ impl Drop for Stack {
     }
 }
 
-fn lab_for_all() -> Option<Lab> {
-    Lab::get().filter(|_| std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all"))
-}
-
 #[test]
+#[ignore = "needs the lab"]
 fn a_good_build_and_one_that_cannot_stream() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let stack = Stack::up(&[]);
     stack.takes(&lab, "v2");
     stack.refuses(&lab, "no-stream");
 }
 
 #[test]
+#[ignore = "belongs to `tests/run patroni`"]
 fn each_first_primary_and_a_build_that_cannot_start() {
-    let Some(lab) = lab_for_all() else { return };
+    let lab = Lab::get();
     let stack = Stack::up(&["--port", "18008"]);
     for (primary, build) in [("1", "v2"), ("2", "v1"), ("3", "v2")] {
         stack.tool("lead", &[primary]);
@@ -105,8 +103,9 @@ fn each_first_primary_and_a_build_that_cannot_start() {
 }
 
 #[test]
+#[ignore = "belongs to `tests/run patroni`"]
 fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
-    let Some(lab) = lab_for_all() else { return };
+    let lab = Lab::get();
     let stack = Stack::up(&["--patroni-4", "--away", "--password", "--no-health", "--env", "SYNCHRONOUS=true"]);
     stack.takes(&lab, "v2");
     stack.refuses(&lab, "no-stream");
@@ -115,8 +114,9 @@ fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
 
 /// The program is killed after the update of each member, and after it has sent the job that switches over.
 #[test]
+#[ignore = "belongs to `tests/run patroni`"]
 fn killed_at_each_step() {
-    let Some(lab) = lab_for_all() else { return };
+    let lab = Lab::get();
     let stack = Stack::up(&["--away", "--no-health"]);
     for (step, build) in ["v2", "v1", "v2", "v1"].into_iter().enumerate() {
         let steps = std::sync::atomic::AtomicUsize::new(0);

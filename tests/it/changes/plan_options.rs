@@ -16,8 +16,9 @@ fn logged_in(lab: &Lab, node: usize) -> Program {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let open = lab.push("it/ways/open:1", "sleep", &[]);
     let private = Image::push(&format!("{}/it/ways/private:1", lab.auth_registry), "sleep", &[]);
     let group = Group::stack(&lab, &[("app", &open.text)]);
@@ -43,8 +44,9 @@ fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn start_first_keeps_the_old_tasks_until_the_new_ones_serve() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/ways/old:1", "sleep", &[]);
     let new = lab.push("it/ways/new:1", "sleep", &[]);
     let group = Group::new(&lab, "stack", |name| vec![part(name, "app", &old.text, 2)]);
@@ -75,8 +77,9 @@ fn start_first_keeps_the_old_tasks_until_the_new_ones_serve() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_saved_plan_runs_once_and_tasks_start_anew() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/ways/saved:1", "sleep", &[]);
     let new = lab.push("it/ways/saved:2", "sleep", &[]);
     let group = Group::stack(&lab, &[("app", &old.text)]);

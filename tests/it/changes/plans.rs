@@ -23,8 +23,9 @@ fn parked(lab: &Lab, image: &str) -> Group {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_tag_that_is_not_there() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/missing/pg:1", "sleep", &[]);
     let group = parked(&lab, &old.text);
     let missing = format!("{}/it/missing/pg:none", lab.registry);
@@ -43,8 +44,9 @@ fn a_tag_that_is_not_there() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_edit_is_nothing_to_do() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let proxy = Proxy::watching(&lab.socket(1));
     let seeds = [
         "storefront",
@@ -71,8 +73,9 @@ fn no_edit_is_nothing_to_do() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_pin_of_what_runs_changes_only_the_pins() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/pin/pg:1", "sleep", &[]);
     let group = parked(&lab, &old.text);
     let before = group.specs();
@@ -100,8 +103,9 @@ fn a_pin_of_what_runs_changes_only_the_pins() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_registry_with_a_password() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (user, password) = (std::env::var("PINNACE_LAB_AUTH_USER"), std::env::var("PINNACE_LAB_AUTH_PASSWORD"));
     let (user, password) = (user.unwrap(), password.unwrap());
     let image = Image::push(&format!("{}/it/private/pg:1", lab.auth_registry), "sleep", &[]);
@@ -120,8 +124,9 @@ fn a_registry_with_a_password() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_image_for_other_machines() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let arm = lab.push("it/arm/pg:1", "sleep", &["--platform", "linux/arm64/v8", "--index", "oci"]);
     let group = parked(&lab, &format!("{}/mcp:1.0.0", lab.registry));
     let plan = lab.program(1).run(&["plan", &group.name, "--pin", &arm.text, "--json"]).exit(1).json();
@@ -134,8 +139,9 @@ fn an_image_for_other_machines() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn errors_block_their_own_units() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/partial/app:1", "sleep", &[]), lab.push("it/partial/app:2", "sleep", &[]));
     let group = Group::stack(&lab, &[("a", &old.text), ("b", &old.text)]);
     let missing = format!("b={}/it/partial/app:none", lab.registry);
@@ -151,8 +157,9 @@ fn errors_block_their_own_units() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_cannot_be_meant_or_reached() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = format!("{}/mcp:1.0.0", lab.registry);
     let group = Group::new(&lab, "stack", |name| {
         let mut alone = part(name, "x", &image, 0);

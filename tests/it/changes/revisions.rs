@@ -102,8 +102,9 @@ fn broken_and_back(lab: &Lab, image: &str, bad: &[(&str, Value)], roll_back: imp
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_bad_part_goes_back_and_the_healthy_tasks_stay() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/revisions/app:1", "sleep", &[]), lab.push("it/revisions/app:2", "sleep", &[]));
     let by_verb = [
         ("secret", json!({"secrets": [{"source": "bad", "target": "pw"}]})),

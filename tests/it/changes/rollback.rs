@@ -95,8 +95,9 @@ fn outline(program: &Program, group: &str) -> Vec<(String, String, String, Vec<S
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_database_member_goes_to_a_new_image_and_back() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/back/pg:1", "sleep", &[]);
     let new = lab.push("it/back/pg:2", "sleep", &[]);
     let group = Group::database(&lab, &old.text);
@@ -163,8 +164,9 @@ fn kitchen_sink(lab: &Lab, image: &str) -> Group {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_field_of_a_service_survives_a_change_and_its_way_back() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/sink/app:1", "sleep:143", &[]);
     let new = lab.push("it/sink/app:2", "sleep:143", &["--platform", "linux/amd64", "--platform", "linux/arm64/v8"]);
     let group = kitchen_sink(&lab, &old.text);

@@ -20,8 +20,9 @@ fn told(plan: &Value) -> BTreeSet<u64> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn up_down_to_zero_and_back() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("it/scaling/web:1", "sleep", &[]);
     let group = Group::new(&lab, "stack", |name| vec![part(name, "web", &image.text, 3)]);
     group.wait_until_up();
@@ -53,8 +54,9 @@ fn up_down_to_zero_and_back() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn not_during_a_paused_rollout() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (good, bad) = (lab.push("it/scaling/app:1", "sleep", &[]), lab.push("it/scaling/app:2", "exit:3", &[]));
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = part(name, "app", &good.text, 3);
@@ -83,8 +85,9 @@ fn not_during_a_paused_rollout() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_database_instance_stops_and_starts_and_never_has_two_tasks() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("it/scaling/pg:1", "sleep", &[]);
     let group = Group::new(&lab, "database", |name| vec![instance(&lab, name, "n1", 2, &image.text)]);
     group.wait_until_up();

@@ -5,8 +5,9 @@ use std::process::Command;
 use crate::lab::{Group, Lab, name};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_deploy_of_the_written_file_restarts_nothing() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let stack = name("written");
     let [old, new] = ["1.0.0", "1.0.1"].map(|tag| lab.push(&format!("{stack}/app:{tag}"), "sleep", &["--seed", tag]));
     let text = |image: &str| {

@@ -3,7 +3,7 @@
 //! Each scenario is a script against an engine that writes a transcript: status codes and messages, update states,
 //! task states and errors, specs and events, by sequence and not by time. Each scenario has a committed expectation in
 //! `expected/28.5/`, and another one in the folder of each older engine that differs. The simulator (always, as each of
-//! the engines) and the lab's swarm (if it is up) must match it. The expectations come from the lab's engine:
+//! the engines) and the lab's swarm must match it. The expectations come from the lab's engine:
 //! `PINNACE_BLESS=1` writes them again. `INDEX.md` lists which scenario covers which known engine behaviour.
 
 mod captures;
@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 use std::future::Future;
 use std::path::PathBuf;
 use std::pin::Pin;
+
+use futures_util::{StreamExt as _, stream};
 
 use client::Target;
 pub use client::lay;
@@ -130,28 +132,14 @@ async fn play(lab: std::sync::Arc<setup::LabTarget>, name: &'static str, script:
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the lab"]
 async fn the_lab_conforms() {
-    let Some(lab) = setup::LabTarget::find() else { return };
-    let names: Vec<_> = scenarios().into_iter().filter(|(name, _)| chosen(name)).collect();
+    let lab = setup::LabTarget::find();
     let lab = std::sync::Arc::new(lab);
-    let mut wrong = Vec::new();
-    // Several scripts run in parallel, because most of the time is spent waiting for the engine.
-    for some in names.chunks(6) {
-        let running: Vec<_> = some
-            .iter()
-            .map(|(name, script)| (*name, *script, tokio::spawn(play(lab.clone(), name, *script))))
-            .collect();
-        let mut differing = Vec::new();
-        for (name, script, played) in running {
-            differing.extend(played.await.unwrap().map(|first| (name, script, first)));
-        }
-        // On a loaded machine an engine can be so late that a race ends the other way. What differs is played again
-        // by itself: a difference that is the engine's rule is there again.
-        for (name, script, first) in differing {
-            println!("played again: {first}");
-            wrong.extend(play(lab.clone(), name, script).await);
-        }
-    }
+    let chosen = scenarios().into_iter().filter(|(name, _)| chosen(name));
+    let played = stream::iter(chosen).map(|(name, script)| play(lab.clone(), name, script));
+    // Several scripts run at once, because most of the time is spent waiting for the engine.
+    let wrong: Vec<String> = played.buffer_unordered(4).filter_map(async |differences| differences).collect().await;
     assert!(wrong.is_empty(), "the lab differs (+) from what is expected (-):\n{}", wrong.join("\n"));
 }
 

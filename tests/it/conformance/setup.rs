@@ -1,9 +1,10 @@
 //! The swarms under test: the simulated one and the lab's.
 
-use std::process::Command;
 use std::sync::Arc;
 
 use swarm_sim::{Scenario, Sim, parse_time};
+
+use crate::lab::{Lab, images};
 
 /// The simulated registry without a login.
 pub const REGISTRY: &str = "10.0.0.1:5000";
@@ -39,21 +40,14 @@ pub struct LabTarget {
 
 /// Pushes an image to a lab registry.
 pub fn push(options: &[&str]) {
-    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py");
-    let done = Command::new("python3").arg(&script).arg("push").args(options).output().unwrap();
-    assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+    images(&[&["push"], options].concat());
 }
 
 impl LabTarget {
-    /// Returns the lab if it is up, after pushing the images.
-    pub fn find() -> Option<Self> {
-        let var = |name: &str| std::env::var(name).ok();
-        let (Some(host), Some(registry), Some(private)) =
-            (var("DOCKER_HOST"), var("PINNACE_LAB_REGISTRY"), var("PINNACE_LAB_AUTH_REGISTRY"))
-        else {
-            println!("left out: the lab is not up");
-            return None;
-        };
+    /// Returns the lab, after pushing the images.
+    pub fn find() -> Self {
+        let lab = Lab::get();
+        let (socket, registry) = (lab.socket(1).display().to_string(), lab.registry);
         for (tag, behaviour) in IMAGES {
             push(&[&format!("{registry}/conf/app:{tag}"), "--behaviour", behaviour, "--label", &format!("tag={tag}")]);
         }
@@ -62,13 +56,8 @@ impl LabTarget {
         push(&[&[index.as_str(), "--index", "oci", "--attestation"][..], &amd, &arm].concat());
         push(&[&[format!("{registry}/conf/app:arm").as_str(), "--index", "oci"][..], &arm].concat());
         push(&[&format!("{registry}/conf/app:oci"), "--format", "oci"]);
-        let private = Private {
-            host: private,
-            user: var("PINNACE_LAB_AUTH_USER").unwrap_or_default(),
-            password: var("PINNACE_LAB_AUTH_PASSWORD").unwrap_or_default(),
-        };
-        let engine = var("PINNACE_LAB_ENGINE").unwrap();
-        Some(Self { engine, socket: host.trim_start_matches("unix://").to_owned(), registry, private })
+        let private = Private { host: lab.auth_registry, user: lab.auth_user, password: lab.auth_password };
+        Self { engine: lab.version, socket, registry, private }
     }
 }
 

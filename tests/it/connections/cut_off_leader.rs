@@ -1,16 +1,15 @@
-//! A leader that loses the other managers, on a real swarm of its own.
+//! A leader that loses the other managers, on a real swarm.
 
-use crate::lab::{Lab, Second, limit, wait_for};
+use crate::lab::{Group, SpareLab, limit, part, wait_for};
 use crate::support::terminal::Terminal;
 
 /// Lists are answered for some seconds more, but no write: the screen says so, and names the others. They go on without it.
 #[test]
+#[ignore = "needs the spare lab"]
 fn a_leader_that_is_cut_off_says_so() {
-    if Lab::get().is_none() {
-        return;
-    }
-    let second = Second::up("cut off");
-    let lab = &second.lab;
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
+    let group = Group::new(lab, "stack", |name| vec![part(name, "parked", "unused:1", 0)]);
     let nodes = lab.engine(1).get("/nodes");
     let leads = |node: usize| {
         let mut all = nodes.as_array().unwrap().iter();
@@ -21,9 +20,9 @@ fn a_leader_that_is_cut_off_says_so() {
     let others: Vec<String> = (1..=3).filter(|node| *node != leader).map(|node| format!("node-{node}")).collect();
     let host = ("DOCKER_HOST".to_owned(), format!("unix://{}", lab.socket(leader).display()));
     let (mut terminal, _folder) = Terminal::console_at(&[host], (200, 40), "");
-    terminal.wait("first screen", limit(10), |text| text.contains("kitchen-sink") && text.contains("live"));
+    terminal.wait("first screen", limit(10), |text| text.contains(&group.name) && text.contains("live"));
 
-    second.node(leader, "cut");
+    spare.node(leader, "cut");
     let engine = lab.engine(leader);
     let write = std::thread::spawn(move || {
         engine.ask("POST", "/configs/create", r#"{"Name":"cut-off","Data":"eA==","Labels":{}}"#)
@@ -37,7 +36,7 @@ fn a_leader_that_is_cut_off_says_so() {
     });
     let text = terminal.text();
     assert!(text.contains("ask another manager") && text.contains(&format!("{} (10.", others[0])), "{text}");
-    assert!(text.contains("kitchen-sink"), "the last picture stays:\n{text}");
+    assert!(text.contains(&group.name), "the last picture stays:\n{text}");
     let status = lab.program(leader).run(&["status"]);
     // On a slow machine the leader has given up its office by now.
     let is_said = status.err.contains(&statement) || status.err.contains("this manager has no leader");

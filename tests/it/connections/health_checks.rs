@@ -5,8 +5,9 @@ use serde_json::json;
 use crate::lab::{Group, Lab, part, wait_for};
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_unhealthy_task_says_why_where_its_engine_is_reached() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("health/app:1", "sleep", &[]);
     let group = Group::new(&lab, "stack", |stack| {
         let mut spec = part(stack, "app", &image.pinned(), 1);

@@ -12,8 +12,9 @@ fn found(answer: &Value) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let base = lab.push("it/where/base:1", "sleep", &["--seed", "base"]);
     let old = lab.push("it/where/app:1", "sleep", &["--platform", "linux/amd64", "--platform", "linux/arm64"]);
     let new = lab.push("it/where/app:2", "sleep", &["--base", &base.text, "--seed", "new"]);
@@ -58,8 +59,9 @@ fn an_image_is_found_by_digest_platform_and_base_and_the_other_cluster_is_named(
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_package_of_one_platform_is_found_and_a_platform_without_a_list_is_named() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let platforms = ["--platform=linux/amd64", "--platform=linux/arm64", "--platform=linux/s390x"];
     let packages = ["--package=amd64:openssl=3.0.17", "--package=arm64:openssl=3.0.16"];
     let image = lab.push("it/where/packages:1", "sleep", &[&platforms[..], &packages].concat());

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::lab::{Group, Lab, Second, part, wait_for};
+use crate::lab::{Group, Lab, SpareLab, part, wait_for};
 
 /// Returns the rows of a group: state, running, desired, error.
 fn rows(lab: &Lab, group: &str, exit: i32) -> Vec<(String, u64, u64, String)> {
@@ -15,8 +15,9 @@ fn rows(lab: &Lab, group: &str, exit: i32) -> Vec<(String, u64, u64, String)> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_rests_is_no_trouble() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let row = |state: &str, running, desired| vec![(state.to_owned(), running, desired, String::new())];
     assert_eq!(rows(&lab, "parked", 0), row("stopped", 0, 0));
     assert_eq!(rows(&lab, "cron-box", 0), row("ok", 1, 1));
@@ -37,8 +38,9 @@ fn alone(lab: &Lab, behaviour: &str, path: &str, restart: &Value) -> Group {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_that_cannot_start_says_why() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let group = alone(&lab, "exit:7", "it/states/exits:1", &json!({"Condition": "any", "Delay": 2_000_000_000_u64}));
     let row = wait_for("it to fail", 30, || {
         let failed = lab.engine(1).list("tasks", &[("service", &group.name)]);
@@ -53,8 +55,9 @@ fn state(lab: &Lab, group: &Group) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_that_runs_a_while_and_ends_again_is_looping() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let restart = json!({"Condition": "any", "Delay": 500_000_000});
     let group = alone(&lab, "exit-after:11:1", "it/states/loops:1", &restart);
     wait_for("it to be called looping", 60, || (state(&lab, &group) == "crash-loop").then_some(()));
@@ -62,8 +65,9 @@ fn one_that_runs_a_while_and_ends_again_is_looping() {
 
 /// Runs a service that exits soon after each start: most polls find it running, but it must never be `ok`.
 #[test]
+#[ignore = "needs the lab"]
 fn one_that_ends_soon_after_each_start_is_never_ok() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let restart = json!({"Condition": "any", "Delay": 500_000_000});
     let group = alone(&lab, "exit-after:3:1", "it/states/short:1", &restart);
     let failed = || {
@@ -79,26 +83,25 @@ fn one_that_ends_soon_after_each_start_is_never_ok() {
     assert!(seen.iter().all(|state| ["failing", "crash-loop"].contains(&state.as_str())), "{seen:?}");
 }
 
-/// Checks that a service on a failed node is not `ok`, although the engine still counts its task as running. The test
-/// uses its own lab, because a node goes down.
+/// Checks that a service on a failed node is not `ok`, although the engine still counts its task as running.
 #[test]
+#[ignore = "needs the spare lab"]
 fn one_on_a_node_that_is_down_is_not_ok() {
-    if Lab::get().is_none() {
-        return;
-    }
-    let second = Second::up("a node that is down");
-    let lab = &second.lab;
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
+    let [old, new] = ["1", "2"].map(|tag| lab.push(&format!("it/down/app:{tag}"), "sleep", &[]));
     let group = Group::new(lab, "stack", |name| {
-        let mut spec = part(name, "a", &format!("{}/tools/cron:1", lab.registry), 1);
+        let mut spec = part(name, "a", &old.text, 1);
         spec["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==node-3"]});
         vec![spec]
     });
     group.wait_until_up();
     assert_eq!(rows(lab, &group.name, 0)[0].0, "ok");
-    second.node(3, "kill");
+    spare.node(3, "kill");
     wait_for("the swarm to call the node down", 60, || {
-        let nodes = lab.engine(1).get("/nodes");
-        nodes.as_array().unwrap().iter().any(|node| node["Status"]["State"] == "down").then_some(())
+        // If that node led, the others answer with an error until they have elected a new leader.
+        let nodes: serde_json::Value = serde_json::from_str(&lab.engine(1).ask("GET", "/nodes", "").1).ok()?;
+        nodes.as_array()?.iter().any(|node| node["Status"]["State"] == "down").then_some(())
     });
     let counts = lab.engine(1).get("/services?status=true");
     let ours = counts.as_array().unwrap().iter().find(|service| service["Spec"]["Name"] == group.services[0].as_str());
@@ -107,9 +110,9 @@ fn one_on_a_node_that_is_down_is_not_ok() {
         let rows = rows(lab, &group.name, 1);
         assert!(["node-down", "pending"].contains(&rows[0].0.as_str()) && rows[0].1 == 0, "{rows:?}");
     }
-    let back = format!("a={}/shop/agent:0.5", lab.registry);
+    let back = format!("a={}", new.text);
     let plan = lab.program(1).run(&["plan", &group.name, "--pin", &back, "--json"]).exit(1).json();
     assert!(plan["findings"].to_string().contains("node-not-ready"), "{:#}", plan["findings"]);
-    second.node(3, "start");
+    spare.node(3, "start");
     wait_for("it to be well again", 60, || (state(lab, &group) == "ok").then_some(()));
 }

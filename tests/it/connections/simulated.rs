@@ -7,7 +7,7 @@ use std::time::Duration;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::swarm::UpdateState;
-use pinnace_engine::docker::{Docker, DockerError, Endpoint, EngineAddress, SpecEditState, UpdateCredentials};
+use pinnace_engine::docker::{Docker, DockerError, EngineAddress, SpecEditState, UpdateCredentials};
 use serde_json::{Value, json};
 use swarm_sim::{PlannedFault, Scenario, ServerKind, Sim, connect, parse_time, plan_fault};
 use tokio::time::{Instant, sleep};
@@ -41,9 +41,9 @@ fn sim() -> Arc<Sim> {
 }
 
 fn docker_on(sim: &Arc<Sim>, node: Option<&str>) -> Docker {
-    let (sim, node) = (Arc::clone(sim), node.map(str::to_owned));
-    let opener = Arc::new(move |_: &http::Uri| -> io::Result<_> { connect(&sim, ServerKind::Engine(node.clone())) });
-    Docker::new(Endpoint { name: "sim".to_owned(), host: EngineAddress::Memory(opener) }, false).unwrap()
+    let (engine, node) = (Arc::clone(sim), node.map(str::to_owned));
+    let opener = Arc::new(move |_: &http::Uri| -> io::Result<_> { connect(&engine, ServerKind::Engine(node.clone())) });
+    crate::support::simulated::docker(sim, EngineAddress::Memory(opener), false)
 }
 
 fn fault(sim: &Sim, given: Value) {

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::lab::{Group, Lab, Program, limit, wait_for};
+use crate::lab::{Group, Lab, Program, wait_for};
 use crate::support::terminal::Terminal;
 use crate::terminals::end_to_end::there_and_back;
 
@@ -170,8 +170,9 @@ fn run(command: &mut Command) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_whole_workflow_over_ssh() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 31);
     there_and_back(&lab, "ssh", |size, config| Terminal::console_at(&hosts.environment(), size, config));
     let channels = hosts.channels();
@@ -180,8 +181,9 @@ fn the_whole_workflow_over_ssh() {
 
 /// Reads and follows more logs than there are channels, while other calls go on.
 #[test]
+#[ignore = "needs the lab"]
 fn logs_and_calls_share_four_channels() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 34);
     let chatty = lab.push("it/ssh/chatty:1", "chatty:1", &[]);
     let parts = ["a", "b", "c", "d", "e", "f"];
@@ -204,8 +206,9 @@ fn logs_and_calls_share_four_channels() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_lost_connection_loses_no_change() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 32);
     let (old, new) = (lab.push("it/ssh/app:1", "sleep", &[]), lab.push("it/ssh/app:2", "sleep", &[]));
     let group = Group::stack(&lab, &[("a", &old.text), ("b", &old.text), ("c", &old.text)]);
@@ -229,13 +232,13 @@ fn a_lost_connection_loses_no_change() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_login_that_fails_says_why() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 33);
     let refused = hosts.program(&lab).with("SSH_AUTH_SOCK", "").run(&["status"]).exit(4);
     assert!(refused.err.contains("Permission denied") && refused.err.contains("ssh-add"), "{}", refused.err);
     std::fs::write(hosts.path("known"), "").unwrap();
     let unknown = hosts.program(&lab).run(&["status"]).exit(4);
     assert!(unknown.err.contains("Host key verification failed"), "{}", unknown.err);
-    assert!(unknown.took < limit(10));
 }

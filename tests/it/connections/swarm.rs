@@ -1,6 +1,7 @@
 //! The Docker client on the lab's swarm; the tests run if `tests/lab` is up and its environment is set.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -20,21 +21,10 @@ use pinnace_engine::observe::{OperatorAttention, observe, snapshot};
 use serde_json::json;
 use tokio::sync::watch;
 
-/// Returns a lab setting; `None`, with a printed message, if there is no lab.
-fn lab(name: &str) -> Option<String> {
-    let value = std::env::var(name).ok();
-    if value.is_none() {
-        println!("left out: {name} is not set, the lab is not up");
-    }
-    value
-}
+use crate::lab::Lab;
 
-fn sockets() -> Option<Vec<String>> {
-    Some(lab("PINNACE_LAB_SOCKETS")?.split(':').map(str::to_owned).collect())
-}
-
-fn docker(socket: &str, read_only: bool) -> Docker {
-    let given = EndpointInputs { host_flag: Some(format!("unix://{socket}")), ..EndpointInputs::default() };
+fn docker(socket: &Path, read_only: bool) -> Docker {
+    let given = EndpointInputs { host_flag: Some(format!("unix://{}", socket.display())), ..EndpointInputs::default() };
     Docker::new(given.endpoint().unwrap(), read_only).unwrap()
 }
 
@@ -42,19 +32,14 @@ fn now() -> Time {
     Time(i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap())
 }
 
-/// Returns a unique name.
-fn unique(what: &str) -> String {
-    format!("it-{what}-{}", uuid::Uuid::now_v7().simple())
-}
-
 /// A service created with `curl`, outside of pinnace; removed when dropped.
 struct Made {
-    socket: String,
+    socket: PathBuf,
     id: String,
 }
 
 impl Made {
-    fn new(socket: &str, spec: &serde_json::Value) -> Self {
+    fn new(socket: &Path, spec: &serde_json::Value) -> Self {
         let answer = curl(socket, "POST", "/v1.41/services/create", Some(spec));
         let id = answer["ID"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned();
         Self { socket: socket.to_owned(), id }
@@ -67,9 +52,18 @@ impl Drop for Made {
     }
 }
 
-fn curl(socket: &str, method: &str, path: &str, body: Option<&serde_json::Value>) -> serde_json::Value {
+fn curl(socket: &Path, method: &str, path: &str, body: Option<&serde_json::Value>) -> serde_json::Value {
     let mut command = std::process::Command::new("curl");
-    command.args(["-s", "--max-time", "40", "--unix-socket", socket, "-X", method, &format!("http://d{path}")]);
+    command.args([
+        "-s",
+        "--max-time",
+        "40",
+        "--unix-socket",
+        socket.to_str().unwrap(),
+        "-X",
+        method,
+        &format!("http://d{path}"),
+    ]);
     if let Some(body) = body {
         command.args(["-H", "content-type: application/json", "-d", &body.to_string()]);
     }
@@ -107,10 +101,11 @@ fn ran(places: &EditableFields) -> EditableFields {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn every_manager_tells_the_same_swarm() {
-    let Some(sockets) = sockets() else { return };
+    let lab = Lab::get();
     let mut names: Vec<BTreeSet<String>> = Vec::new();
-    for socket in &sockets {
+    for socket in &lab.sockets {
         let docker = docker(socket, true);
         let info = docker.info().await.unwrap();
         let Ok(services) = docker.services(None).await else {
@@ -129,9 +124,10 @@ async fn every_manager_tells_the_same_swarm() {
 
 /// Checks that a task's spec equals its service's template, unless another client edited the service.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn tasks_match_the_templates_they_were_made_from() {
-    let Some(sockets) = sockets() else { return };
-    let docker = docker(&sockets[0], true);
+    let lab = Lab::get();
+    let docker = docker(&lab.socket(1), true);
     let services: Vec<Service> = docker.services(None).await.unwrap();
     let mut compared = BTreeSet::new();
     for service in services.iter().filter(|service| service.previous.is_none() && is_seed(&service.name)) {
@@ -146,17 +142,17 @@ async fn tasks_match_the_templates_they_were_made_from() {
 
 /// Changes a service and changes it back: the stored spec is what was posted, and finally the original.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_change_and_its_way_back() {
-    let Some(sockets) = sockets() else { return };
-    let (one, other) = (docker(&sockets[0], false), docker(&sockets[1], false));
+    let lab = Lab::get();
+    let (one, other) = (docker(&lab.socket(1), false), docker(&lab.socket(2), false));
     let image = good_image(&one).await;
-    let name = unique("change");
-    let made = Made::new(&sockets[0], &spec(&name, &image));
-    let raw = || curl(&sockets[0], "GET", &format!("/v1.41/services/{}", made.id), None)["Spec"].clone();
+    let name = crate::lab::name("change");
+    let made = Made::new(&lab.socket(1), &spec(&name, &image));
+    let raw = || curl(&lab.socket(1), "GET", &format!("/v1.41/services/{}", made.id), None)["Spec"].clone();
     let before = raw();
-    // The engine moves the index right after a service was created, without a client's
-    // write: wait until it stops moving.
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    // The engine moves the index when it allocates the service, which is before its task can run.
+    until("a task", async || lab.engine(1).running(&name).pop()).await;
     let revision = one.get_for_update(&name.as_str().into()).await.unwrap();
     let places = revision.service.places.clone();
     assert_eq!(places.platforms.path, "/TaskTemplate/Placement");
@@ -197,11 +193,12 @@ async fn a_change_and_its_way_back() {
 
 /// Posts an unchanged spec as a fence: no task restarts, the index moves, and other updates at the old index fail.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn the_fence() {
-    let Some(sockets) = sockets() else { return };
-    let docker = docker(&sockets[0], false);
-    let name = unique("fence");
-    let made = Made::new(&sockets[0], &spec(&name, &good_image(&docker).await));
+    let lab = Lab::get();
+    let docker = docker(&lab.socket(1), false);
+    let name = crate::lab::name("fence");
+    let made = Made::new(&lab.socket(1), &spec(&name, &good_image(&docker).await));
     let ids = [ServiceId::from(made.id.clone())];
     let running = async || {
         let tasks = docker.tasks(TaskFilter::RunningOf(&ids)).await.ok()?;
@@ -214,17 +211,18 @@ async fn the_fence() {
     assert!(late.is_out_of_sequence(), "{late}");
     let fenced = docker.get_for_update(&name.as_str().into()).await.unwrap();
     assert!(fenced.index() > revision.index() && fenced.service.rest == revision.service.rest);
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    lab.wait_for_orchestrator();
     assert_eq!(running().await.map(|task| task.id), Some(first.id));
-    let read_only = self::docker(&sockets[0], true);
+    let read_only = self::docker(&lab.socket(1), true);
     assert!(matches!(read_only.post_as_read(&fenced).await, Err(DockerError::ReadOnly { .. })));
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_config_is_a_claim() {
-    let Some(sockets) = sockets() else { return };
-    let (one, other) = (docker(&sockets[0], false), docker(&sockets[1], false));
-    let name = unique("config");
+    let lab = Lab::get();
+    let (one, other) = (docker(&lab.socket(1), false), docker(&lab.socket(2), false));
+    let name = crate::lab::name("config");
     let mut labels = BTreeMap::from([("it.claim".to_owned(), name.clone())]);
     let id = one.create_config(&name, &labels, b"{}").await.unwrap();
     assert!(other.create_config(&name, &labels, b"[]").await.unwrap_err().is_name_conflict());
@@ -244,17 +242,19 @@ async fn a_config_is_a_claim() {
 /// Looks up images through the engine. The password's standard base64 differs from the URL-safe
 /// form, which older clients get wrong.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_registry_by_the_engine() {
-    let (Some(sockets), Some(server)) = (sockets(), lab("PINNACE_LAB_AUTH_REGISTRY")) else { return };
-    let docker = docker(&sockets[0], true);
+    let lab = Lab::get();
+    let server = lab.auth_registry.clone();
+    let docker = docker(&lab.socket(1), true);
     let image = good_image(&docker).await;
     let told = docker.distribution(&image, None).await.unwrap();
     assert!(image.contains(told.digest.as_str()) || !image.contains('@'));
     let (name, _) = image.split_once('@').unwrap_or((&image, ""));
     let missing = format!("{}:nothing-there", name.rsplit_once(':').unwrap().0);
     assert!(docker.distribution(&missing, None).await.unwrap_err().is_not_found());
-    let password = Redacted::new(lab("PINNACE_LAB_AUTH_PASSWORD").unwrap());
-    let login = RegistryCredential::Basic { user: lab("PINNACE_LAB_AUTH_USER").unwrap(), password }.header(&server);
+    let password = Redacted::new(lab.auth_password);
+    let login = RegistryCredential::Basic { user: lab.auth_user, password }.header(&server);
     let secret = format!("{server}/nothing/there:1");
     let refused = docker.distribution(&secret, None).await.unwrap_err();
     assert!(refused.to_string().contains("no basic auth credentials"), "{refused}");
@@ -262,9 +262,10 @@ async fn a_registry_by_the_engine() {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn logs_of_a_service() {
-    let Some(sockets) = sockets() else { return };
-    let docker = docker(&sockets[0], true);
+    let lab = Lab::get();
+    let docker = docker(&lab.socket(1), true);
     let service = docker.service("shop_api").await.unwrap();
     let mut logs =
         docker.logs(LogTarget::Service(&service.id), LogRange { tail: Some(5), ..LogRange::default() }).await.unwrap();
@@ -274,30 +275,26 @@ async fn logs_of_a_service() {
     }
 }
 
-fn cluster(socket: &str) -> Cluster {
+fn cluster(socket: &Path) -> Cluster {
     Cluster::new(docker(socket, true), CredentialStore::default())
 }
 
 /// Follows the observer: the initial state, a change by another client, a failure, and the end.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the lab"]
 async fn observing() {
-    let Some(sockets) = sockets() else { return };
+    let lab = Lab::get();
     let world = Arc::new(Mutex::new(World::default()));
     let (attention, given) = watch::channel(OperatorAttention { at_keys: true, ..OperatorAttention::default() });
     let into = Arc::clone(&world);
-    let began = Instant::now();
-    let observer = tokio::spawn(observe(cluster(&sockets[1]), given, move |seen| {
+    let observer = tokio::spawn(observe(cluster(&lab.socket(2)), given, move |seen| {
         into.lock().unwrap().apply(seen, now());
     }));
     until("the first screen", async || world.lock().unwrap().is_painted().then_some(())).await;
-    println!("first screen after {:?}", began.elapsed());
     until("the link", async || (world.lock().unwrap().link == ConnectionState::Live).then_some(())).await;
-    let name = unique("seen");
-    let made = Made::new(&sockets[0], &spec(&name, "10.255.255.1:1/no/such:image"));
-    let made_at = Instant::now();
+    let name = crate::lab::name("seen");
+    let made = Made::new(&lab.socket(1), &spec(&name, &format!("{}/no/such:image", lab.registry)));
     until("the row", async || world.lock().unwrap().service_named(&name).map(drop)).await;
-    println!("a new service after {:?}", made_at.elapsed());
-    assert!(made_at.elapsed() < Duration::from_secs(2));
     let error = until("the task's error", async || {
         let world = world.lock().unwrap();
         world.health(&made.id.as_str().into()).and_then(|health| health.error.clone())
@@ -313,9 +310,10 @@ async fn observing() {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn one_look() {
-    let Some(sockets) = sockets() else { return };
-    let seen = snapshot(&cluster(&sockets[0]), true, |service| service.name == "shop_api").await.unwrap();
+    let lab = Lab::get();
+    let seen = snapshot(&cluster(&lab.socket(1)), true, |service| service.name == "shop_api").await.unwrap();
     assert!(seen.iter().any(|one| matches!(one, Observation::Slots(_))));
     let mut world = World::default();
     for one in seen {

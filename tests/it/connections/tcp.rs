@@ -33,15 +33,17 @@ fn engine(lab: &Lab, node: usize, client: &str) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_whole_workflow_over_tls() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let variables = engine(&lab, WITH_TLS, "operator");
     there_and_back(&lab, "tls", |size, config| Terminal::console_by(&beside(&lab, WITH_TLS), &variables, size, config));
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_whole_workflow_over_tcp() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let variables = engine(&lab, PLAIN, "");
     there_and_back(&lab, "tcp", |size, config| Terminal::console_by(&beside(&lab, PLAIN), &variables, size, config));
 }
@@ -54,8 +56,9 @@ fn status(lab: &Lab, node: usize, client: &str) -> Said {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     assert!(status(&lab, WITH_TLS, "operator").out.contains("node-1  manager"));
     let refused = "the engine refuses this client's certificate";
     for (node, client, why, hint) in [
@@ -77,8 +80,9 @@ fn a_wrong_or_expired_certificate_is_named_with_the_way_out() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_contexts_that_docker_made_are_read_with_their_certificates() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let program = lab.program(WITH_TLS).started_by(beside(&lab, WITH_TLS));
     let secured = |client: &str| {
         let folder = lab.folder.join("tls").join(client).display().to_string();

@@ -27,18 +27,13 @@ const REGISTRY: &str = "10.0.0.1:5000";
 const TICK: Duration = Duration::from_millis(100);
 
 /// Returns the path of `docker`. The distribution's binary in `/usr/bin` is preferred to later installed ones.
-fn docker() -> Option<PathBuf> {
+fn docker() -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let found = std::iter::once(PathBuf::from("/usr/bin"))
+    std::iter::once(PathBuf::from("/usr/bin"))
         .chain(std::env::split_paths(&path))
         .map(|folder| folder.join("docker"))
-        .find(|file| file.is_file());
-    if found.is_none() {
-        let is = |name: &str, value: &str| std::env::var(name).is_ok_and(|given| given == value);
-        assert!(!is("CI", "true") && !is("PINNACE_LAB_REQUIRED", "1"), "docker is required, and not on the PATH");
-        println!("left out: there is no docker on the PATH");
-    }
-    found
+        .find(|file| file.is_file())
+        .expect("docker is on the PATH")
 }
 
 /// A `docker` command line connected to one engine, with its transcript.
@@ -148,7 +143,7 @@ impl Drop for Cli {
 
 /// Runs the script against the simulator and the lab at the same time and compares both with the expectation.
 fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
-    let Some(binary) = docker() else { return };
+    let binary = docker();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let expected = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/it/docker_cli/expected/{script}.txt"));
     runtime.block_on(async {
@@ -160,7 +155,7 @@ fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
             text::assert_same("the simulator", &expected, &seen);
         };
         let real = async {
-            let Some(lab) = Lab::get() else { return };
+            let lab = Lab::get();
             for (tag, behaviour) in IMAGES {
                 lab.push(&format!("cli/app:{tag}"), behaviour, &["--label", &format!("tag={tag}")]);
             }
@@ -227,21 +222,25 @@ async fn relay(mut client: UnixStream, mut engine: DuplexStream) -> std::io::Res
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_good_image_and_back() {
     hold("good", &scripts::good);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_bad_image_that_pauses() {
     hold("pauses", &scripts::pauses);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_bad_image_that_is_rolled_back() {
     hold("rolled_back", &scripts::rolled_back);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_image_that_is_not_there() {
     hold("missing", &scripts::missing);
 }

@@ -58,8 +58,9 @@ fn long_ages(text: &str) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let folder = tempfile::tempdir().unwrap();
     let clock = library(folder.path());
     let (old, new) = (lab.push("it/clock/app:1", "sleep", &[]), lab.push("it/clock/app:2", "sleep", &[]));

@@ -1,13 +1,12 @@
 //! Many verbs, kills and two consoles on the same groups at the same time, on a real swarm: nothing is lost, and nothing is
 //! posted twice.
 //!
-//! A usual run leaves it out. `PINNACE_CROWD=all` runs 1,200 verbs, as `tests/run all` does; `PINNACE_CROWD=7` runs the part
-//! with that number.
+//! `PINNACE_SEED=7` chooses other verbs.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -19,8 +18,7 @@ use crate::support::terminal::Terminal;
 const AT_ONCE: usize = 6;
 /// Number of verbs for each group; the journal keeps 50 changes of a group.
 const OF_GROUP: usize = 24;
-const PART: usize = 48;
-const ALL: usize = 1200;
+const VERBS: usize = 1200;
 
 /// A generator of numbers that depend only on its seed (splitmix64).
 struct Dice(u64);
@@ -162,19 +160,14 @@ fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<(
 }
 
 #[test]
+#[ignore = "belongs to `tests/run crowd`"]
 fn a_crowd_of_verbs_and_consoles() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let images = ["1", "2"].map(|tag| lab.push(&format!("it/crowd/app:{tag}"), "sleep", &[]));
-    let Ok(wanted) = std::env::var("PINNACE_CROWD") else {
-        println!("left out: a crowd of verbs takes long (`tests/run all`, or PINNACE_CROWD=1)");
-        return;
-    };
-    let verbs = if wanted == "all" { ALL } else { PART };
-    let minutes = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs() / 60;
-    let number: u64 = wanted.parse().unwrap_or(minutes);
-    println!("PINNACE_CROWD={}: {verbs} of {ALL} verbs", if wanted == "all" { wanted } else { number.to_string() });
+    let seed: u64 = std::env::var("PINNACE_SEED").map_or(0, |seed| seed.parse().unwrap());
+    println!("seed {seed}");
     // The services have no tasks, so that an update completes at once.
-    let groups: Vec<Group> = (0..verbs / OF_GROUP)
+    let groups: Vec<Group> = (0..VERBS / OF_GROUP)
         .map(|_| {
             Group::new(&lab, "stack", |name| ["a", "b"].map(|member| part(name, member, &images[0].text, 0)).into())
         })
@@ -192,11 +185,11 @@ fn a_crowd_of_verbs_and_consoles() {
             scope.spawn(|| {
                 loop {
                     let nth = next.fetch_add(1, Ordering::Relaxed);
-                    if nth >= verbs {
+                    if nth >= VERBS {
                         break;
                     }
                     let at = nth % groups.len();
-                    let mut dice = Dice(number * 10_000 + nth as u64);
+                    let mut dice = Dice(seed * 10_000 + nth as u64);
                     let (line, calls) = verb(&lab, &groups[at], &images, &mut dice);
                     let calls = calls.into_iter().map(|call| (format!("{nth} {line}"), call));
                     posted[at].lock().unwrap().extend(calls);

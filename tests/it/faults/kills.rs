@@ -193,8 +193,9 @@ fn end(
 }
 
 #[test]
+#[ignore = "belongs to `tests/run kills`"]
 fn killed_at_every_write() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let images =
         Images { old: lab.push("it/kills/app:1", "sleep", &[]), new: lab.push("it/kills/app:2", "sleep", &[]) };
     let group = images.group(&lab);
@@ -225,8 +226,9 @@ fn killed_at_every_write() {
 /// Checks that a change survives when every other request or answer is lost: the program
 /// reads the state and continues.
 #[test]
+#[ignore = "needs the lab"]
 fn cut_off_at_every_other_write() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let images = Images { old: lab.push("it/cuts/app:1", "sleep", &[]), new: lab.push("it/cuts/app:2", "sleep", &[]) };
     std::thread::scope(|scope| {
         for (cut, odd) in [(When::Before, 0), (When::Before, 1), (When::After, 0), (When::After, 1)] {

@@ -86,8 +86,9 @@ fn round(lab: &Lab, group: &Group, at: usize, images: &[Image; 2]) -> (Option<Du
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_programs_claim_at_once() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let images = ["1", "2"].map(|tag| lab.push(&format!("it/races/app:{tag}"), "sleep", &[]));
     let told = Mutex::new(BTreeMap::<(bool, usize), usize>::new());
     std::thread::scope(|scope| {

@@ -2,20 +2,16 @@
 //! is lost, its answer is lost, or it arrives later; another manager continues the change or rolls it back.
 //!
 //! A stopped program is not dead: the next operator waits 30 s for a heartbeat. Once continued, it must make no
-//! update, change nothing, and exit. Each run covers a part of the cases, selected by a printed number:
-//! `PINNACE_STOPS=all` runs all of them, `PINNACE_STOPS=7` the part with that number.
+//! update, change nothing, and exit.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::lab::{Group, Image, Lab, Program, part, wait_for};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
 /// Number of groups tested in parallel; they mostly wait.
 const AT_ONCE: usize = 12;
-/// Number of parts; each run covers one.
-const PARTS: usize = 12;
 
 /// The fault of the write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,8 +87,12 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
             if call.nth == Some(case.nth) && at == when { strike } else { Act::Pass }
         },
     );
-    let running = start(&proxy, &group, images);
+    let mut running = start(&proxy, &group, images);
     wait_for(&format!("{case:?}"), 120, || proxy.struck().then_some(()));
+    // Until it is reaped, a killed process still exists, and the next operator would wait for its heartbeat.
+    if strike == Act::Kill {
+        running.reap();
+    }
     let write = wait_for("the write", 10, || proxy.writes().into_iter().find(|call| call.nth == Some(case.nth)));
     let late = case.fate == Fate::Late && arrives(lab, &write) && write.service().is_some();
     let other = Proxy::watching(&lab.socket(2));
@@ -155,27 +155,16 @@ fn cases(writes: usize) -> Vec<Case> {
     cases
 }
 
-#[test]
-fn killed_or_stopped_at_every_write() {
-    let Some(lab) = Lab::get() else { return };
+/// Tries the cases that `choose` returns for the writes of an undisturbed change.
+fn try_cases(choose: impl FnOnce(&[Call]) -> Vec<Case>) {
+    let lab = Lab::get();
     let images =
         Images { old: lab.push("it/stops/app:1", "sleep", &[]), new: lab.push("it/stops/app:2", "sleep", &[]) };
     let undisturbed = group(&lab, &images);
     let proxy = Proxy::watching(&lab.socket(1));
     assert_eq!(start(&proxy, &undisturbed, &images).end().code, Some(0));
-    let all = cases(proxy.writes().len());
+    let chosen = choose(&proxy.writes());
     drop(undisturbed);
-    let wanted = std::env::var("PINNACE_STOPS").unwrap_or_default();
-    let minutes = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or(Duration::ZERO).as_secs() / 60;
-    let number = wanted.parse().unwrap_or_else(|_| usize::try_from(minutes).unwrap());
-    let of_part = |at: &usize| wanted == "all" || (at + at / PARTS) % PARTS == number % PARTS;
-    let chosen: Vec<Case> = (0..all.len()).filter(of_part).map(|at| all[at]).collect();
-    println!(
-        "PINNACE_STOPS={}: {} of {} cases",
-        if wanted == "all" { wanted } else { number.to_string() },
-        chosen.len(),
-        all.len()
-    );
     let (next, told) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
         for _ in 0..AT_ONCE {
@@ -191,4 +180,24 @@ fn killed_or_stopped_at_every_write() {
     told.sort();
     println!("{}", told.join("\n"));
     assert_eq!(told.len(), chosen.len());
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn killed_or_stopped_at_the_first_update() {
+    try_cases(|writes| {
+        let nth = writes.iter().position(|write| write.service().is_some()).unwrap() + 1;
+        vec![
+            Case { nth, fate: Fate::Late, strike: Act::Stop, goes_on: true },
+            Case { nth, fate: Fate::VeryLate, strike: Act::Stop, goes_on: false },
+            Case { nth, fate: Fate::AnswerLost, strike: Act::Kill, goes_on: false },
+            Case { nth, fate: Fate::Cut, strike: Act::Kill, goes_on: true },
+        ]
+    });
+}
+
+#[test]
+#[ignore = "belongs to `tests/run kills`"]
+fn killed_or_stopped_at_every_write() {
+    try_cases(|writes| cases(writes.len()));
 }

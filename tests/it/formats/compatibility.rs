@@ -19,10 +19,11 @@ use pinnace_engine::registry::{
 };
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
-use swarm_sim::{HttpRequest, Scenario, ServerKind, Sim, answer_as_engine, connect, outside};
+use swarm_sim::{HttpRequest, Scenario, ServerKind, Sim, answer_as_engine, connect};
 use tokio::time::{Instant, sleep};
 
 use crate::lab::{Program, Said};
+use crate::support::simulated::{START, process};
 
 const REGISTRY: &str = "127.0.0.1:6290";
 const SWARM: &str = "leh2ke2rqkb8dtw2ddktfqr09";
@@ -97,7 +98,7 @@ struct StoredSwarm {
 
 impl StoredSwarm {
     async fn restore() -> Self {
-        let (world, _) = Scenario::read(&read("world.toml")).unwrap().world(outside()).unwrap();
+        let (world, _) = Scenario::read(&read("world.toml")).unwrap().world(START).unwrap();
         let (sim, program) = (Sim::start(world, 1.0), configured_program());
         let state = program.home().join("state");
         fs::create_dir_all(&state).unwrap();
@@ -210,7 +211,7 @@ fn cluster(sim: &Arc<Sim>) -> Cluster {
         user_agent: String::new(),
         ..ConnectionPolicy::default()
     };
-    let docker = Docker::new(Endpoint { name: "prod".to_owned(), host }, false).unwrap();
+    let docker = Docker::new(Endpoint { name: "prod".to_owned(), host }, false).unwrap().used_by(process(sim));
     Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()))
 }
 

@@ -101,7 +101,9 @@ fn check(target: &FuzzTarget) {
         try_out(&path.display().to_string(), data);
     }
     let setting = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());
-    let mut numbers = Numbers(setting("PINNACE_SEED").unwrap_or(SEED));
+    let seed = setting("PINNACE_SEED").unwrap_or(SEED);
+    println!("{name}: seed {seed}");
+    let mut numbers = Numbers(seed);
     for nth in 0..setting("PINNACE_MUTATIONS").unwrap_or(MUTATIONS) {
         let (one, other) = (numbers.below(inputs.len()), numbers.below(inputs.len()));
         try_out(&format!("mutation {nth}"), &mutate(&inputs[one].1, &inputs[other].1, &mut numbers));

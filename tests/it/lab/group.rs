@@ -218,3 +218,10 @@ pub fn part(stack: &str, service: &str, image: &str, replicas: u64) -> Value {
         "EndpointSpec": {"Mode": "vip"},
     })
 }
+
+/// Returns the spec without the start interval of its health check, which an update by a `docker` before 25 would remove.
+pub fn for_any_docker(mut spec: Value) -> Value {
+    let check = spec["TaskTemplate"]["ContainerSpec"]["Healthcheck"].as_object_mut().unwrap();
+    check["Interval"] = check.remove("StartInterval").unwrap();
+    spec
+}

@@ -1,56 +1,56 @@
 //! The lab for tests of the whole program: sockets, groups and images.
 //!
-//! A test without a [`LabTarget`] prints a message and passes; with `PINNACE_LAB_REQUIRED=1` it fails.
+//! A test that uses it is marked `#[ignore = "needs the lab"]`, and fails if it is run without one.
 
 mod engine;
 mod group;
-mod private_lab;
 mod program;
+mod spare;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
 pub use engine::{Engine, raw_spec};
-pub use group::{Group, instance, part};
-pub use private_lab::Second;
+pub use group::{Group, for_any_docker, instance, part};
 pub use program::{Program, Running, Said};
+pub use spare::SpareLab;
 
 /// A running lab.
 #[derive(Clone, Debug)]
 pub struct Lab {
-    sockets: Vec<PathBuf>,
+    pub sockets: Vec<PathBuf>,
     /// The registry without a login, `host:port`.
     pub registry: String,
     /// The registry with a login, `host:port`.
     pub auth_registry: String,
+    pub auth_user: String,
+    pub auth_password: String,
+    /// The version of its engines, such as `28.5`.
+    pub version: String,
     /// The lab's folder on this machine.
     pub folder: PathBuf,
 }
 
 impl Lab {
-    /// Returns the lab that the environment names; `None` if it is not up.
-    pub fn get() -> Option<Self> {
-        let Ok(sockets) = std::env::var("PINNACE_LAB_SOCKETS") else {
-            let required = std::env::var("PINNACE_LAB_REQUIRED").is_ok_and(|value| value == "1");
-            assert!(!required, "the lab is required, and its environment is not set");
-            println!("left out: PINNACE_LAB_SOCKETS is not set, the lab is not up");
-            return None;
-        };
-        Some(Self::named(&sockets, |name| {
-            std::env::var(name).unwrap_or_else(|_| panic!("the lab's {name} is not set"))
-        }))
+    /// Returns the lab that the environment names.
+    pub fn get() -> Self {
+        Self::named(|name| {
+            std::env::var(name).unwrap_or_else(|_| panic!("{name} is not set; start the lab: eval \"$(tests/lab/up)\""))
+        })
     }
 
-    fn named(sockets: &str, var: impl Fn(&str) -> String) -> Self {
+    fn named(var: impl Fn(&str) -> String) -> Self {
         Self {
-            sockets: sockets.split(':').map(PathBuf::from).collect(),
+            sockets: var("PINNACE_LAB_SOCKETS").split(':').map(PathBuf::from).collect(),
             registry: var("PINNACE_LAB_REGISTRY"),
             auth_registry: var("PINNACE_LAB_AUTH_REGISTRY"),
+            auth_user: var("PINNACE_LAB_AUTH_USER"),
+            auth_password: var("PINNACE_LAB_AUTH_PASSWORD"),
+            version: var("PINNACE_LAB_ENGINE"),
             folder: var("PINNACE_LAB").into(),
         }
     }
@@ -90,8 +90,19 @@ impl Lab {
     }
 }
 
-/// A lock for pushes: the registry loses one of two pushes of the same layers.
-static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+/// Returns a command that runs `tests/lab/images.py`. It needs nothing but Python's standard library, and starts sooner so.
+pub fn images_command() -> Command {
+    let mut command = Command::new("python3");
+    command.arg("-S").arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py"));
+    command
+}
+
+/// Runs `tests/lab/images.py`, and returns its answer.
+pub fn images(args: &[&str]) -> Value {
+    let done = images_command().args(args).output().unwrap();
+    assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
+    serde_json::from_slice(&done.stdout).unwrap()
+}
 
 /// A pushed image.
 #[derive(Clone, Debug)]
@@ -104,22 +115,13 @@ pub struct Image {
 impl Image {
     /// Builds and pushes an image; see `tests/lab/images.py`.
     pub fn push(text: &str, behaviour: &str, more: &[&str]) -> Self {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py");
-        let mut command = Command::new("python3");
-        command.arg(script).args(["push", text, "--behaviour", behaviour]).args(more);
-        let turn = ONE_AT_A_TIME.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-        let done = command.output().unwrap();
-        drop(turn);
-        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-        let told: Value = serde_json::from_slice(&done.stdout).unwrap();
+        let told = images(&[&["push", text, "--behaviour", behaviour], more].concat());
         Self { text: text.to_owned(), digest: told["digest"].as_str().unwrap().to_owned() }
     }
 
     /// Deletes the image from its registry, including its configuration.
     pub fn delete(&self) {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py");
-        let done = Command::new("python3").arg(script).args(["delete", &self.text, "--config"]).output().unwrap();
-        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+        images(&["delete", &self.text, "--config"]);
     }
 
     /// Returns the reference with its digest, as it is applied.
@@ -159,6 +161,6 @@ pub fn wait_or_describe<T>(what: impl Fn() -> String, seconds: u64, mut check: i
             return found;
         }
         assert!(since.elapsed() < limit(seconds), "waited {:?} in vain for {}", limit(seconds), what());
-        std::thread::sleep(Duration::from_millis(50));
+        std::thread::sleep(Duration::from_millis(100));
     }
 }

@@ -138,6 +138,11 @@ impl Running {
         i32::try_from(self.child.id()).unwrap()
     }
 
+    /// Waits for the end of a verb that was killed.
+    pub fn reap(&mut self) {
+        self.child.wait().unwrap();
+    }
+
     /// Waits until the verb ends.
     pub fn end(mut self) -> Said {
         loop {

@@ -9,8 +9,9 @@ use crate::support::terminal::Terminal;
 const SOON: Duration = Duration::from_secs(30);
 
 #[test]
+#[ignore = "needs the lab"]
 fn bash_completes_repositories_and_tags() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let tag = "complete/me:2.8.0-rc1";
     lab.push(tag, "sleep", &[]);
     let folder = tempfile::tempdir().unwrap();

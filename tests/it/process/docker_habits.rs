@@ -76,8 +76,9 @@ fn a_check_that_could_not_be_made_is_said() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn docker_runs_it_as_a_plugin_with_its_context() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let group = Group::stack(&lab, &[("app", &lab.push("it/plugin:1", "sleep", &[]).text)]);
     let machine = Machine::start();
     let setup = "mkdir -p own/cli-plugins; ln -s \"$0\" own/cli-plugins/docker-pinnace; docker --config own context create lab --docker";
@@ -96,8 +97,9 @@ fn docker_runs_it_as_a_plugin_with_its_context() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn logs_start_with_as_many_lines_as_dockers() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("it/tail:1", "sleep", &[]);
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = crate::lab::part(name, "app", &image.text, 1);

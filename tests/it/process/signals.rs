@@ -1,7 +1,6 @@
 //! Signals to commands that follow several clusters, of which one hangs.
 
 use std::os::unix::net::UnixListener;
-use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -22,9 +21,8 @@ fn a_signal_ends_the_events_of_all_clusters_at_once() {
     let args = ["events", "--follow", "--context", "lives", "--context", "hangs", "--log", log.to_str().unwrap()];
     let running = program.start(&args);
     wait_for("the events", 20, || std::fs::read_to_string(&log).ok()?.contains("connected to unix://").then_some(()));
-    let since = std::time::Instant::now();
     kill_process(Pid::from_raw(running.pid()).unwrap(), Signal::INT).unwrap();
     let said = running.end().exit(4);
+    // Had it waited for that cluster, it would name the call that timed out.
     assert!(said.err.contains("cluster hangs: no answer yet"), "{said:?}");
-    assert!(since.elapsed() < Duration::from_secs(6), "{:?}: {said:?}", since.elapsed());
 }

@@ -117,8 +117,9 @@ impl Drop for Company {
 const TLS: &str = ", tls: {certificate: server.crt, key: server.key}";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_self_signed_certificate_and_a_client_certificate() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/certified:1", "sleep", &[]));
     for (name, address) in [("server", company.address.as_str()), ("clients", "127.0.0.1"), ("elsewhere", "127.0.0.1")]
     {
@@ -145,8 +146,9 @@ fn a_self_signed_certificate_and_a_client_certificate() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_proxy_is_used_as_the_variables_say() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/proxied:1", "sleep", &[]));
     company.self_signed("server", &company.address.clone());
     let registry = company.cache("registry", &lab, TLS);
@@ -177,8 +179,9 @@ fn a_proxy_is_used_as_the_variables_say() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_engines_mirror_serves_docker_hub() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (mut company, image) = (Company::new(&lab), lab.push("it/company/mirrored:1", "sleep", &[]));
     let mirror = company.cache("mirror", &lab, "");
     let configuration =
@@ -201,8 +204,9 @@ fn the_engines_mirror_serves_docker_hub() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn credentials_come_from_the_variable_before_the_file() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let company = Company::new(&lab);
     let image = Image::push(&format!("{}/it/company/private:1", lab.auth_registry), "sleep", &[]);
     let config = |password: &str| {

@@ -8,8 +8,7 @@ use pinnace::cli::{Out, TestContext, run_on};
 use pinnace_core::wire::v1;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
-use pinnace_engine::docker::Docker;
-use pinnace_engine::docker::{Endpoint, EngineAddress};
+use pinnace_engine::docker::EngineAddress;
 use pinnace_engine::registry::{
     ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryLimits, RegistryTransport,
 };
@@ -95,7 +94,7 @@ async fn inspect(sim: &Arc<Sim>, args: &[&str], engine: bool) -> Said {
     let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| {
         if engine { connect(&of_engine, ServerKind::Engine(None)) } else { Err(std::io::ErrorKind::NotFound.into()) }
     }));
-    let docker = Docker::new(Endpoint { name: "sim".to_owned(), host }, false).unwrap();
+    let docker = crate::support::simulated::docker(&sim, host, false);
     let dial = RegistryTransport::Memory(Arc::new(move |uri: &http::Uri| {
         let refused = |error: std::io::Error| RegistryConnectError::Refused(uri.to_string(), error.to_string());
         connect(

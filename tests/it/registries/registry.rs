@@ -1,39 +1,20 @@
 //! The lab's real registries; the tests run if `tests/lab` is up and its environment is set.
 
 use std::io::{Read as _, Seek as _, Write as _};
-use std::path::PathBuf;
-use std::process::Command;
 use std::time::Instant;
 
-use crate::lab::wait_for;
+use crate::lab::{Lab, images, images_command, wait_for};
 use pinnace_core::image::{ImageRef, Platform};
 use pinnace_core::registry::LookupError;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient};
-
-/// Returns a lab setting; `None`, with a printed message, if there is no lab.
-fn lab(name: &str) -> Option<String> {
-    let value = std::env::var(name).ok();
-    if value.is_none() {
-        println!("left out: {name} is not set, the lab is not up");
-    }
-    value
-}
-
-fn images(args: &[&str]) -> serde_json::Value {
-    let script = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py");
-    let done = Command::new("python3").arg(script).args(args).output().unwrap();
-    assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-    serde_json::from_slice(&done.stdout).unwrap()
-}
 
 /// Pushes many images, given as one JSON object per line.
 fn batch(lines: &str) {
     let mut file = tempfile::tempfile().unwrap();
     file.write_all(lines.as_bytes()).unwrap();
     file.rewind().unwrap();
-    let script = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py");
-    let done = Command::new("python3").arg(script).arg("batch").stdin(file).output().unwrap();
+    let done = images_command().arg("batch").stdin(file).output().unwrap();
     assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
 }
 
@@ -46,8 +27,9 @@ fn image(text: &str) -> ImageRef {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_real_registry_tells_digests_and_platforms() {
-    let Some(host) = lab("PINNACE_LAB_REGISTRY") else { return };
+    let host = Lab::get().registry;
     let registry = RegistryClient::new(insecure(&[&host]), CredentialStore::default());
     let linux =
         |architectures: &[&str]| -> Vec<_> { architectures.iter().map(|it| Platform::new("linux", it)).collect() };
@@ -85,9 +67,9 @@ async fn a_real_registry_tells_digests_and_platforms() {
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_real_registry_with_a_password() {
-    let Some(host) = lab("PINNACE_LAB_AUTH_REGISTRY") else { return };
-    let (Some(user), Some(password)) = (lab("PINNACE_LAB_AUTH_USER"), lab("PINNACE_LAB_AUTH_PASSWORD")) else { return };
+    let Lab { auth_registry: host, auth_user: user, auth_password: password, .. } = Lab::get();
     let text = format!("{host}/it-registry/private:1");
     images(&["push", &text]);
     let (network, _) = host.rsplit_once(':').unwrap();
@@ -109,8 +91,9 @@ async fn a_real_registry_with_a_password() {
 
 /// Measures how long two hundred lookups take, cold and by digest. The result is printed and not asserted.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn two_hundred_tags() {
-    let Some(host) = lab("PINNACE_LAB_REGISTRY") else { return };
+    let host = Lab::get().registry;
     // Each image has its own digest, so that each one is fetched.
     let line =
         |nth| serde_json::json!({"ref": format!("{host}/it-registry/many:{nth}"), "label": [format!("nth={nth}")]});
@@ -128,9 +111,10 @@ async fn two_hundred_tags() {
 
 /// Checks that a real engine accepts `X-Registry-Auth`, made from a `config.json` written by `docker login`.
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn the_header_is_taken_by_a_real_engine() {
-    let (Some(host), Some(engine)) = (lab("PINNACE_LAB_AUTH_REGISTRY"), lab("DOCKER_HOST")) else { return };
-    let (Some(user), Some(password)) = (lab("PINNACE_LAB_AUTH_USER"), lab("PINNACE_LAB_AUTH_PASSWORD")) else { return };
+    let engine = format!("unix://{}", Lab::get().socket(1).display());
+    let Lab { auth_registry: host, auth_user: user, auth_password: password, .. } = Lab::get();
     let text = format!("{host}/it-registry/engine:1");
     images(&["push", &text]);
     let home = tempfile::tempdir().unwrap();
@@ -158,22 +142,22 @@ async fn the_header_is_taken_by_a_real_engine() {
 async fn a_name_that_does_not_resolve_is_known_as_such() {
     let registry = RegistryClient::new(ConnectionPolicy::default(), CredentialStore::default());
     let nowhere = image("registry.invalid/pg:1");
-    let since = Instant::now();
     let why = registry.look(&nowhere).await;
     assert!(matches!(&why, Err(LookupError::Unreachable(text)) if text.contains("registry.invalid")), "{why:?}");
-    assert!(registry.is_unresolved(&nowhere) && since.elapsed().as_secs() < 5, "{:?}", since.elapsed());
+    assert!(registry.is_unresolved(&nowhere));
 }
 
 #[tokio::test]
+#[ignore = "needs the lab"]
 async fn a_real_registry_with_tls_is_asked_over_http2() {
-    let Some((plain, folder)) = lab("PINNACE_LAB_REGISTRY").zip(lab("PINNACE_LAB")) else { return };
+    let Lab { registry: plain, folder, .. } = Lab::get();
     let pushed = images(&["push", &format!("{plain}/it-registry/http2:1")]);
     let host = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let server = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/engine/src/registry/testdata/server");
     let log = tempfile::NamedTempFile::new().unwrap();
     // A second server for the images of the lab's registry.
     let _server = tokio::process::Command::new("docker-registry")
-        .args(["serve", &format!("{folder}/registry-plain/config.yml")])
+        .args(["serve", &format!("{}/registry-plain/config.yml", folder.display())])
         .env("REGISTRY_HTTP_ADDR", &host)
         .env("REGISTRY_HTTP_TLS_CERTIFICATE", format!("{server}.crt"))
         .env("REGISTRY_HTTP_TLS_KEY", format!("{server}.key"))

@@ -1,6 +1,6 @@
 //! Signatures by the real cosign with a key, and keyless ones by `tests/lab/keyless.py`, each in both forms.
 
-use std::process::{Command, Output};
+use std::process::Command;
 
 use serde_json::Value;
 
@@ -17,20 +17,16 @@ struct Signing {
 }
 
 impl Signing {
-    fn new() -> Option<Self> {
-        let lab = Lab::get()?;
-        Some(Self { program: lab.program(1), lab, path: name("signed") })
-    }
-
-    fn try_tool(&self, line: &str) -> Output {
-        let mut words = line.split(' ');
-        let mut command = Command::new(format!("{}/tests/lab/{}", env!("CARGO_MANIFEST_DIR"), words.next().unwrap()));
-        command.args(words).current_dir(self.program.home()).env("COSIGN_PASSWORD", "").output().unwrap()
+    fn new() -> Self {
+        let lab = Lab::get();
+        Self { program: lab.program(1), lab, path: name("signed") }
     }
 
     #[track_caller]
     fn tool(&self, line: &str) {
-        let done = self.try_tool(line);
+        let mut words = line.split(' ');
+        let mut command = Command::new(format!("{}/tests/lab/{}", env!("CARGO_MANIFEST_DIR"), words.next().unwrap()));
+        let done = command.args(words).current_dir(self.program.home()).env("COSIGN_PASSWORD", "").output().unwrap();
         assert!(done.status.success(), "{line}: {}", String::from_utf8_lossy(&done.stderr));
     }
 
@@ -54,17 +50,13 @@ impl Signing {
         assert!(said["signature"][field].as_str().is_some_and(|text| text.contains(expected)), "{}", said["signature"]);
     }
 
-    fn with_keys() -> Option<Self> {
-        let signing = Self::new()?;
-        if signing.try_tool("cosign version").status.code() == Some(3) && std::env::var_os("CI").is_none() {
-            println!("left out: cosign is missing");
-            return None;
-        }
+    fn with_keys() -> Self {
+        let signing = Self::new();
         for key in ["ours", "other"] {
             signing.tool(&format!("cosign generate-key-pair --output-key-prefix {key}"));
         }
         signing.trust("key = 'HOME/ours.pub'");
-        Some(signing)
+        signing
     }
 
     fn cosign(&self, verb: &str, key: &str, digest: &str, as_bundle: bool) {
@@ -123,16 +115,18 @@ impl Signing {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn only_a_signature_of_this_digest_by_this_key_counts() {
-    let Some(signing) = Signing::with_keys() else { return };
+    let signing = Signing::with_keys();
     signing.refuses_each_forgery(false);
     signing.refuses_each_forgery(true);
     signing.guards_a_service();
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_keyless_signature_needs_its_identity_issuer_authority_and_log() {
-    let Some(signing) = Signing::new() else { return };
+    let signing = Signing::new();
     signing.tool("keyless.py root");
     let rule =
         |identity: &str, issuer: &str| format!("identity = '{identity}'\nissuer = '{issuer}'\nroot = 'HOME/root.json'");

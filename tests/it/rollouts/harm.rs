@@ -13,8 +13,9 @@ fn most_servers(lab: &Lab, service: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_start_first_database_gets_one_server_at_a_time() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let [old, new] = ["16.3", "16.4"].map(|tag| lab.push(&format!("it/harm/postgres:{tag}"), "sleep", &[]));
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = part(name, "db", &old.pinned(), 1);
@@ -40,8 +41,9 @@ fn a_start_first_database_gets_one_server_at_a_time() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn docker_waits_only_a_minute_for_a_database_to_stop() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("it/slow-stop/postgres:16.3", "sleep", &[]);
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = part(name, "db", &image.pinned(), 1);
@@ -65,26 +67,31 @@ fn docker_waits_only_a_minute_for_a_database_to_stop() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_wrong_variable_is_undone_as_the_warning_says() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let [old, new] = ["1.0.0", "1.1.0"].map(|tag| lab.push(&format!("it/harm/app:{tag}"), "sleep", &[]));
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = part(name, "web", &old.pinned(), 2);
         spec["UpdateConfig"] = json!({"Parallelism": 1, "Delay": 3_000_000_000_u64, "Monitor": 3_000_000_000_u64});
         spec["TaskTemplate"]["ContainerSpec"]["Command"] = json!(["sh", "-c", r#"[ -z "$DB_URL" ] && exec /behave"#]);
-        vec![spec]
+        vec![crate::lab::for_any_docker(spec)]
     });
     group.wait_until_up();
     let (program, service) = (lab.program(2), &group.services[0]);
     program.run(&["apply", &group.name, "--pin", &format!("web={}", new.text), "--settle", "1"]).exit(0);
     wait_for("the end of the rollout", 60, || (state(&lab, &group) == "completed").then_some(()));
+    let good = group.specs();
     docker(&lab, &["service", "update", "--detach", "--env-add", "DB_URL=hunter2", service]);
     wait_for("the rollout to be paused", 60, || (state(&lab, &group) == "paused").then_some(()));
     let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
     assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
     assert!(said.out.contains(&format!("`pinnace rollback {service}`")), "{}", said.out);
+    // Docker's own rollback and a post of the earlier spec are both right; which is quicker depends on how many tasks fail by now.
     let said = program.run(&["rollback", service, "--settle", "1", "--verbose"]).exit(0);
-    assert_eq!(state(&lab, &group), "rollback_completed", "the previous spec was the planned one:\n{}", said.out);
     group.wait_until_up();
+    assert_eq!(group.specs(), good, "{}", said.out);
+    let tasks = lab.engine(1).list("tasks", &[("service", service), ("desired-state", "running")]);
+    assert!(tasks.iter().all(|task| !task["Spec"].to_string().contains("DB_URL=")), "{tasks:#?}");
     assert_eq!(lab.engine(1).image(service), new.pinned());
 }

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::lab::{Group, Image, Lab, Program, limit, wait_for};
 use crate::support::proxy::{Act, Call, Proxy, When};
 use crate::support::terminal::Terminal;
-use rows::{ROWS, Row, lay};
+use rows::{ROWS, Row, errors, lay};
 
 /// The number of rows that run at the same time. With all of them, the engines lag for the tests beside this one.
 const ROWS_AT_ONCE: usize = 6;
@@ -64,7 +64,7 @@ fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
     let said = Program::new(&proxy.socket()).run(&args).exit(i32::from(row.outcome != "done"));
     let told = said.json();
     println!("{}: {} {}", group.name, told["outcome"], told["failures"]);
-    row.judge(&told);
+    row.judge(&told, &errors(&lab.engine(1).list("tasks", &[("service", &group.name)])));
     let landed = proxy.calls().iter().filter(|call: &&Call| call.landed()).count();
     // An update that only continues a rollout, which the engine pauses now and then, has the same spec: it does not count.
     assert_eq!(landed, row.updates, "{}: {told:#}", row.name);
@@ -79,8 +79,9 @@ fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_row() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let old = lab.push("it/rollouts/app:1", "sleep", &[]);
     let mut pushed: BTreeMap<&str, Image> = BTreeMap::new();
     let image = |(at, row): (usize, &'static Row)| {
@@ -222,8 +223,9 @@ fn is_back_all(lab: &Lab, group: &Group, before: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_the_command_line_did_goes_back() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/rollouts/app:16", "sleep", &[]), lab.push("it/rollouts/app:17", "sleep", &[]));
     std::thread::scope(|scope| {
         scope.spawn(|| back_by_verb(&lab, &old));

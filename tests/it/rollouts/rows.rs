@@ -47,10 +47,12 @@ const ROW: Row = Row {
     within: 60,
 };
 
+const ENGINE_WENT_BACK: &str = "the engine rolled it back";
+
 /// A bad new image that pinnace rolls back.
 const BAD: Row = Row { image: "exit:1", outcome: "failed", says: &["non-zero exit (1)"], updates: 2, ..ROW };
 /// A bad new image that the engine rolls back.
-const BACK: Row = Row { says: &["non-zero exit (1)", "the engine rolled it back"], updates: 1, ..BAD };
+const BACK: Row = Row { says: &["non-zero exit (1)", ENGINE_WENT_BACK], updates: 1, ..BAD };
 
 /// Returns a health check with slow probes allowed, as on a busy machine; `retries` failed
 /// probes make a task unhealthy.
@@ -90,13 +92,14 @@ pub const ROWS: &[Row] = &[
         name: "no image, rollback",
         gone: true,
         over: ROLLBACK,
-        says: &["No such image", "has no `sha256:", "the engine rolled it back"],
+        says: &["No such image", "has no `sha256:", ENGINE_WENT_BACK],
         stay: 2,
         ..BACK
     },
     Row {
         name: "crash after the monitor time",
-        image: "exit-after:4:1",
+        // Long enough to be seen running, also if the engine pauses the rollout first, after a start that it broke off.
+        image: "exit-after:10:1",
         over: r#"{"UpdateConfig":{"Monitor":500000000}}"#,
         replicas: 1,
         settle: 20,
@@ -115,7 +118,7 @@ pub const ROWS: &[Row] = &[
         image: "unhealthy",
         over: "health-rollback",
         replicas: 2,
-        says: &["unhealthy container", "the engine rolled it back"],
+        says: &["unhealthy container", ENGINE_WENT_BACK],
         stay: 1,
         ..BACK
     },
@@ -145,16 +148,20 @@ impl Row {
         spec
     }
 
-    /// Checks the JSON output against the row.
-    pub fn judge(&self, told: &Value) {
+    /// Checks the JSON output against the row. `errors` are those of the service's tasks, as the engine has them.
+    pub fn judge(&self, told: &Value, errors: &[String]) {
         assert_eq!(told["outcome"], self.outcome, "{}: {told:#}", self.name);
         let unit = if self.outcome == "done" { "done" } else { "rolled-back" };
         assert_eq!(told["units"], json!([unit]), "{}", self.name);
         let said = told["failures"][0]["why"].as_str().unwrap_or_default();
-        // Under load a real engine now and then breaks off the start of a task itself: then it says nothing else.
-        let is_broken_off = said.contains("context canceled");
-        for piece in self.says {
-            assert!(is_broken_off || said.contains(piece), "{}: no `{piece}` in `{said}`", self.name);
+        // An engine that breaks off the start of a task rolls back by its policy, maybe before the image has shown its own fault.
+        let is_broken_off = self.says.contains(&ENGINE_WENT_BACK)
+            && errors.iter().any(|error| error.ends_with("context canceled"))
+            && !said.contains(self.says[0]);
+        let says =
+            if is_broken_off { &["a fault of the engine and not of the image", ENGINE_WENT_BACK] } else { self.says };
+        for piece in says {
+            assert!(said.contains(piece), "{}: no `{piece}` in `{said}`; the tasks say {errors:#?}", self.name);
         }
         assert!(self.outcome == "done" || !told["failures"][0]["hint"].as_str().unwrap().is_empty(), "{}", self.name);
         let steps = told["steps"].as_array().unwrap();
@@ -162,6 +169,11 @@ impl Row {
         assert_eq!(steps.last().unwrap()["step"], last, "{}: {steps:?}", self.name);
         assert!(steps.iter().all(|step| step["seconds"].is_f64()), "{}: {steps:?}", self.name);
     }
+}
+
+/// Returns the errors of tasks.
+pub fn errors(tasks: &[Value]) -> Vec<String> {
+    tasks.iter().filter_map(|task| task["Status"]["Err"].as_str()).map(str::to_owned).collect()
 }
 
 /// Merges members into a JSON object.

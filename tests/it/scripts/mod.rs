@@ -40,7 +40,7 @@ use pinnace_engine::registry::{
 use serde_json::Value;
 use swarm_sim::{
     Fault, HttpRequest, Misbehaviour, PlannedFault, ResponseResult, Scenario, ServerKind, Sim, answer_as_engine,
-    connect, full_body, outside, plan_fault,
+    connect, full_body, plan_fault,
 };
 use tempfile::TempDir;
 use tokio::io::DuplexStream;
@@ -49,6 +49,7 @@ use tokio::time::Instant;
 
 use crate::lab::{Said, raw_spec};
 use crate::support::proxy::{Act, Call, Count, When};
+use crate::support::simulated::{self, START};
 
 const WORLD: &str = include_str!("world.toml");
 
@@ -68,7 +69,7 @@ impl Swarm {
 
     /// Starts a swarm from another scenario, with its faults scheduled.
     fn of(scenario: &str) -> Self {
-        let (world, faults) = Scenario::read(scenario).unwrap().world(outside()).unwrap();
+        let (world, faults) = Scenario::read(scenario).unwrap().world(START).unwrap();
         let sim = Sim::start(world, 1.0);
         for planned in faults {
             sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
@@ -188,7 +189,7 @@ fn cluster(wire: &Arc<Wire>) -> Cluster {
 
 /// Returns the cluster handle of an engine.
 fn cluster_at(sim: &Arc<Sim>, host: EngineAddress, read_only: bool) -> Cluster {
-    with_registries(Docker::new(Endpoint { name: "sim".to_owned(), host }, read_only).unwrap(), sim)
+    with_registries(simulated::docker(sim, host, read_only), sim)
 }
 
 /// Returns the handle of a cluster whose images are in the simulated registries.

@@ -2,4 +2,5 @@
 
 pub(crate) mod drain_worlds;
 pub(crate) mod proxy;
+pub(crate) mod simulated;
 pub(crate) mod terminal;

@@ -15,6 +15,9 @@ use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 /// A sign that the console never draws.
 pub const SMUDGE: &str = "¤";
 
+/// The least time for which anything is awaited. Only failures reach it: how soon a screen follows is for `tests/bench`.
+const PATIENCE: Duration = Duration::from_secs(60);
+
 /// A program in a terminal.
 pub struct Terminal {
     master: Box<dyn MasterPty + Send>,
@@ -184,7 +187,7 @@ impl Terminal {
 
     /// Waits until the screen is as wanted; panics with the screen after the timeout.
     pub fn wait(&mut self, what: &str, within: Duration, wanted: impl Fn(&str) -> bool) -> Duration {
-        let limit = if std::env::var_os("CI").is_some() { 2 * within } else { within };
+        let limit = within.max(PATIENCE);
         let began = Instant::now();
         loop {
             let text = self.text();
@@ -240,7 +243,7 @@ impl Terminal {
 
     /// Waits until the program ends; returns its exit code.
     pub fn end(&mut self, within: Duration) -> u32 {
-        let limit = if std::env::var_os("CI").is_some() { 2 * within } else { within };
+        let limit = within.max(PATIENCE);
         let began = Instant::now();
         loop {
             if let Some(status) = self.child.try_wait().unwrap() {

@@ -11,8 +11,9 @@ fn start(lab: &Lab, size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn it_leaves_the_terminal_as_it_was() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (mut terminal, _folder) = start(&lab, (80, 24));
     terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
     terminal.press("q");
@@ -36,8 +37,9 @@ fn a_panic_gives_the_terminal_back_before_it_reports() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn without_a_terminal_it_says_so() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let said = lab.program(1).run(&[]);
     assert_eq!(said.code, Some(2), "{}", said.err);
     assert!(said.err.contains("needs a terminal") && said.err.contains("hint:"), "{}", said.err);
@@ -46,8 +48,9 @@ fn without_a_terminal_it_says_so() {
 /// Checks that a failing service is on the first page with its error at any size, and
 /// that all services can be reached.
 #[test]
+#[ignore = "needs the lab"]
 fn forty_services_at_any_size() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("console/app:1", "sleep", &[]);
     let bad = lab.push("console/app:crash", "exit:3", &[]);
     let group = Group::new(&lab, "stack", |name| {
@@ -84,8 +87,9 @@ fn forty_services_at_any_size() {
 
 /// Checks that changes by other clients appear automatically.
 #[test]
+#[ignore = "needs the lab"]
 fn changes_made_elsewhere_show() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (one, two) = (lab.push("console/seen:1", "sleep", &[]), lab.push("console/seen:2", "sleep", &[]));
     let group = Group::stack(&lab, &[("watched", &one.text)]);
     let service = group.services[0].clone();
@@ -93,7 +97,7 @@ fn changes_made_elsewhere_show() {
     terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
     terminal.filter(&group.name, |text| text.contains("watched") && text.contains("seen:1"));
     lab.engine(2).set_image(&service, &two.text);
-    terminal.wait("the new image, by its event", Duration::from_secs(3), |text| text.contains("seen:2"));
+    terminal.wait("the new image", Duration::from_secs(10), |text| text.contains("seen:2"));
     group.wait_until_up();
     terminal.press("\u{3}");
     terminal.end(Duration::from_secs(10));
@@ -102,8 +106,9 @@ fn changes_made_elsewhere_show() {
 /// Checks that a killed container process appears: tasks send no events, so the console
 /// finds it in the next task list.
 #[test]
+#[ignore = "needs the lab"]
 fn a_killed_process_shows() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let image = lab.push("console/killed:1", "sleep", &[]);
     let group = Group::stack(&lab, &[("victim", &image.text)]);
     let (mut terminal, _folder) = start(&lab, (120, 40));

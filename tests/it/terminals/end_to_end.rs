@@ -34,8 +34,9 @@ fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn from_a_bad_pin_to_the_question() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, _) = (lab.push("it/story/pg:1", "sleep", &[]), lab.push("it/story/pg:bad", "exit:3", &[]));
     let group =
         Group::new(&lab, "database", |name| [1, 2].map(|host| instance(&lab, name, "n1", host, &old.text)).into());
@@ -60,8 +61,9 @@ fn from_a_bad_pin_to_the_question() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn there_and_back_by_keys() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     there_and_back(&lab, "keys", |size, config| Terminal::console(&lab, size, config));
 }
 
@@ -108,8 +110,9 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
 
 /// Checks that a change continues when the terminal accepts no output: a dead connection, or a closed laptop.
 #[test]
+#[ignore = "needs the lab"]
 fn a_terminal_that_nobody_reads_holds_no_change_up() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/unread/app:1", "sleep", &[]), lab.push("it/unread/app:2", "sleep", &[]));
     let group = Group::stack(&lab, &[("a", &old.text), ("b", &old.text), ("c", &old.text)]);
     group.record(&lab);
@@ -144,8 +147,9 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/hangup/pg:1", "sleep", &[]), lab.push("it/hangup/pg:2", "sleep", &[]));
     let group =
         Group::new(&lab, "database", |name| [1, 2].map(|host| instance(&lab, name, "n1", host, &old.text)).into());

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use crate::lab::{Group, Lab, Second, limit, part, wait_for};
+use crate::lab::{Group, Lab, SpareLab, limit, part, wait_for};
 use crate::support::terminal::{Reader, Terminal};
 
 fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
@@ -20,8 +20,9 @@ fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
 
 /// Kills the program in the middle of a change. On another manager, the keys in the footer lead to its end.
 #[test]
+#[ignore = "needs the lab"]
 fn the_footer_alone_finishes_the_change_of_another_manager() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let (old, new) = (lab.push("it/left/app:1", "sleep", &[]), lab.push("it/left/app:2", "sleep", &[]));
     let group = Group::new(&lab, "stack", |name| ["a", "b"].map(|member| part(name, member, &old.text, 1)).into());
     group.wait_until_up();
@@ -48,20 +49,12 @@ fn the_footer_alone_finishes_the_change_of_another_manager() {
     reader.terminal.end(limit(10));
 }
 
-/// Runs two incidents on a swarm of their own, because they disturb all that runs there.
-#[test]
-fn a_drain_and_an_outage_are_told_as_what_they_are() {
-    if Lab::get().is_none() {
-        return;
-    }
-    let second = Second::up("incidents");
-    drains_during_a_healthy_deploy(&second.lab);
-    restarts_an_engine_during_a_change(&second);
-    stops_a_registry(&second.lab);
-}
-
 /// Drains a node while a good image is rolled out. The night before, another image failed: that explains nothing now.
-fn drains_during_a_healthy_deploy(lab: &Lab) {
+#[test]
+#[ignore = "belongs to `tests/run incidents`"]
+fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
     let [old, new] = ["1", "2"].map(|tag| lab.push(&format!("it/drain/app:{tag}"), "sleep", &[]));
     let bad = lab.push("it/drain/app:bad", "exit:7", &[]);
     let group = Group::new(lab, "stack", |name| {
@@ -114,8 +107,11 @@ fn drains_during_a_healthy_deploy(lab: &Lab) {
 
 /// Kills the engine of a node that just got a new task, and starts it again. The engine ends the task, which says nothing about
 /// the image.
-fn restarts_an_engine_during_a_change(second: &Second) {
-    let lab = &second.lab;
+#[test]
+#[ignore = "belongs to `tests/run incidents`"]
+fn an_engine_that_restarts_during_a_change_does_not_fail_it() {
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
     let [old, new] = ["1", "2"].map(|tag| lab.push(&format!("it/restart/app:{tag}"), "sleep", &[]));
     let group = Group::new(lab, "stack", |name| {
         let mut spec = part(name, "web", &old.text, 3);
@@ -135,8 +131,8 @@ fn restarts_an_engine_during_a_change(second: &Second) {
         };
         tasks.iter().filter(is_new).find_map(|task| names.get(task["NodeID"].as_str()?).copied())
     });
-    second.node(node, "kill");
-    second.node(node, "start");
+    spare.node(node, "kill");
+    spare.node(node, "start");
     let said = running.end().exit(0);
     assert_eq!(group.slots()[0].1, "d", "{}", said.out);
     // A change does not wait for the update delay after the last task. Until the engine has, `status` lists the tasks that
@@ -149,9 +145,14 @@ fn restarts_an_engine_during_a_change(second: &Second) {
 }
 
 /// Stops the registry that services run from for two minutes. No key is pressed.
-fn stops_a_registry(lab: &Lab) {
+#[test]
+#[ignore = "belongs to `tests/run incidents`"]
+fn a_registry_that_stops_is_told_without_a_key() {
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
+    let group = Group::stack(lab, &[("web", &lab.push("it/stopped/app:1", "sleep", &[]).pinned())]);
     let (mut terminal, _folder) = Terminal::console(lab, (120, 40), "");
-    terminal.wait("first screen", limit(10), |text| text.contains("kitchen-sink"));
+    terminal.wait("first screen", limit(10), |text| text.contains(&group.name));
     let pid = std::fs::read_to_string(lab.folder.join("registry-plain/pid")).unwrap();
     let pid = Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
     kill_process(pid, Signal::STOP).unwrap();

@@ -230,6 +230,8 @@ pub enum ChangeEventKind {
     },
     /// A step changed its state.
     Unit { unit: usize, state: StepState },
+    /// A step's POST is made at this version index. The slot has it, so the event is not kept.
+    Announced { unit: usize, index: u64 },
     /// A step entered a phase.
     Phase { unit: usize, phase: StepPhase, direction: Direction },
     /// An observation of the current step's tasks; it replaces the previous one.

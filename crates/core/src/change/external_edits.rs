@@ -2,11 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::event::StepPhase;
 use super::progress::{Progress, StepProgress};
 use crate::journal::{ChangeEntry, Direction, StepState};
 use crate::plan::{EditedObject, HeldValues, Plan, PlanKind, Step};
-use crate::time::Time;
+use crate::time::SwarmTime;
 use crate::world::World;
 
 /// Returns the steps whose services or nodes another client changed, before they began or after they ended; none without the
@@ -20,12 +19,12 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
     if !later.all(is_external) {
         return BTreeSet::new();
     }
-    let clock_offset = world.services.values().next().map_or(0, |service| service.clock_offset);
+    let claimed = claimed(plan, progress, world);
     let is_edited = |at: usize, planned: &Step| {
         let object = world.object(planned.target());
         object.zip(progress.steps.get(at)).is_some_and(|(object, step)| {
             let compared = compare(plan, progress, at, object);
-            is_edited_by_others((planned, step), object, compared, clock_offset)
+            is_edited_by_others((planned, step), object, compared, claimed)
         })
     };
     plan.active().filter(|(at, planned)| is_edited(*at, planned)).map(|(at, _)| at).collect()
@@ -35,8 +34,7 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
 /// an update that was not carried out or was reversed, or one that another client made.
 pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan else { return BTreeSet::new() };
-    let entry = world.history(&plan.group).newest_first().find(|entry| entry.slot.seq == progress.seq);
-    let claimed = entry.and_then(|entry| entry.slot.created);
+    let claimed = claimed(plan, progress, world);
     let is_contradicted = |at: usize, planned: &Step| {
         let object = world.object(planned.target());
         object.zip(progress.steps.get(at)).is_some_and(|(object, step)| {
@@ -46,8 +44,16 @@ pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> 
     plan.active().filter(|(at, planned)| is_contradicted(*at, planned)).map(|(at, _)| at).collect()
 }
 
-/// Returns whether an object has the other value of a step than its state says. `claimed` is the engine's time of the claim.
-fn contradicts(state: StepState, held: HeldValues, written: Option<Time>, claimed: Option<Time>) -> bool {
+fn claimed(plan: &Plan, progress: &Progress, world: &World) -> Option<SwarmTime> {
+    world.history(&plan.group).newest_first().find(|entry| entry.slot.seq == progress.seq)?.slot.claimed()
+}
+
+fn is_after_claim(written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {
+    written.zip(claimed).is_some_and(|(written, claimed)| written > claimed)
+}
+
+/// Returns whether an object has the other value of a step than its state says.
+fn contradicts(state: StepState, held: HeldValues, written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {
     let is_other = match state {
         StepState::Untouched | StepState::RolledBack => held.after && !held.before,
         StepState::Updating | StepState::Done | StepState::Failed => held.before && !held.after,
@@ -55,7 +61,7 @@ fn contradicts(state: StepState, held: HeldValues, written: Option<Time>, claime
     };
     // The earlier value of a finished step can be that of an observation from before the change.
     let is_finished = matches!(state, StepState::Done | StepState::Failed);
-    is_other && (!is_finished || written.zip(claimed).is_some_and(|(written, claimed)| written > claimed))
+    is_other && (!is_finished || is_after_claim(written, claimed))
 }
 
 /// Returns whether the object of a step has the value that the step leads to, or that of a later step which was begun.
@@ -84,7 +90,7 @@ fn is_edited_by_others(
     (planned, unit): (&Step, &StepProgress),
     object: EditedObject<'_>,
     HeldValues { before: is_before, after: is_after }: HeldValues,
-    clock_offset: i64,
+    claimed: Option<SwarmTime>,
 ) -> bool {
     let (is_expected, is_reverse) = match unit.state {
         StepState::Untouched => {
@@ -102,14 +108,15 @@ fn is_edited_by_others(
     if is_expected || object.engine_went_back() {
         return false;
     }
+    if !is_reverse {
+        return true;
+    }
     // The other value of the step can be that of an observation from before its update.
-    !is_reverse || is_written_after_update(unit, object.written(), clock_offset)
-}
-
-fn is_written_after_update(unit: &StepProgress, written: Option<Time>, clock_offset: i64) -> bool {
-    let update = unit.phases.iter().find(|(step, _)| *step == StepPhase::Update).or(unit.phases.first());
-    let engine_at = |at: &Time| Time(at.0.saturating_add(clock_offset));
-    update.zip(written).is_some_and(|((_, began), written)| written > engine_at(began))
+    match unit.posted_at {
+        Some(index) => object.index() > index,
+        // The control plane makes the update, at an index that is not known here.
+        None => planned.via.is_some() && unit.ended.is_some() && is_after_claim(object.written(), claimed),
+    }
 }
 
 #[cfg(test)]
@@ -152,7 +159,8 @@ mod tests {
             (StepState::RollingBack, "r/api:1", 2000, false),
         ] {
             let compared = compare(&plan, &progress, 0, EditedObject::Service(&sample::service("api", image)));
-            let is_contradicted = contradicts(state, compared, Some(Time(written)), Some(Time(1000)));
+            let is_contradicted =
+                contradicts(state, compared, Some(SwarmTime::from_millis(written)), Some(SwarmTime::from_millis(1000)));
             assert_eq!(is_contradicted, wanted, "{state:?} {image} {written}");
         }
     }
@@ -163,10 +171,10 @@ mod tests {
         let mut unit = progress.steps[0].clone();
         let is_edited = |unit: &StepProgress, service: &Service| {
             let object = EditedObject::Service(service);
-            is_edited_by_others((&plan.steps[0], unit), object, compare(&plan, &progress, 0, object), 0)
+            is_edited_by_others((&plan.steps[0], unit), object, compare(&plan, &progress, 0, object), None)
         };
-        unit.phases = vec![(StepPhase::Check, Time(900)), (StepPhase::Update, Time(1000))];
-        for (state, image, written, wanted) in [
+        unit.posted_at = Some(1000);
+        for (state, image, index, wanted) in [
             (StepState::Untouched, "r/api:1", 0, false),
             (StepState::Untouched, "r/api:2", 0, true),
             (StepState::Updating, "r/api:1", 2000, false),
@@ -175,18 +183,18 @@ mod tests {
             (StepState::Failed, "r/api:2", 1001, false),
             (StepState::Failed, "r/api:3", 2000, true),
             // An observation from before the update, and an edit after it.
-            (StepState::Failed, "r/api:1", 0, false),
+            (StepState::Failed, "r/api:1", 1000, false),
             (StepState::Failed, "r/api:1", 2000, true),
             (StepState::RolledBack, "r/api:1", 1001, false),
             (StepState::RolledBack, "r/api:2", 500, false),
             (StepState::RolledBack, "r/api:2", 2000, true),
         ] {
             unit.state = state;
-            let service = Service { updated: Some(Time(written)), ..sample::service("api", image) };
-            assert_eq!(is_edited(&unit, &service), wanted, "{state:?} {image} {written}");
+            let service = Service { index, ..sample::service("api", image) };
+            assert_eq!(is_edited(&unit, &service), wanted, "{state:?} {image} {index}");
         }
         (unit.state, unit.direction) = (StepState::Failed, Direction::Back);
-        let service = |image: &str| Service { updated: Some(Time(2000)), ..sample::service("api", image) };
+        let service = |image: &str| Service { index: 2000, ..sample::service("api", image) };
         assert!(!is_edited(&unit, &service("r/api:1")), "the rollback failed, but gave it the old image");
         assert!(is_edited(&unit, &service("r/api:2")));
         unit.state = StepState::Untouched;

@@ -20,6 +20,8 @@ pub struct StepProgress {
     pub state: StepState,
     /// The phases it entered, each with its start time; those of the newest direction only.
     pub phases: Vec<(StepPhase, Time)>,
+    /// The version index of its newest POST in this run: an observation with a higher one was made after that update.
+    pub posted_at: Option<u64>,
     /// The direction of the newest phase.
     pub direction: Direction,
     /// The time at which the newest direction ended; `None` while it is in progress.
@@ -201,6 +203,7 @@ impl Progress {
                 self.asking = None;
             }
             ChangeEventKind::Unit { unit, .. }
+            | ChangeEventKind::Announced { unit, .. }
             | ChangeEventKind::Phase { unit, .. }
             | ChangeEventKind::Tasks { unit, .. }
             | ChangeEventKind::Noted { unit, .. }
@@ -237,6 +240,7 @@ impl Progress {
                     self.not_back.insert(at);
                 }
             }
+            ChangeEventKind::Announced { index, .. } => step.posted_at = Some(*index),
             ChangeEventKind::Phase { phase, direction, .. } => {
                 let turned = *direction != step.direction;
                 step.phases.retain(|(known, _)| !turned && known < phase);

@@ -664,6 +664,7 @@ pub(super) mod tests {
                 index: 1,
                 created: Some(at(hours_ago)),
                 written: Some(Time(at(hours_ago).0 + 60_000)),
+                clock_offset: crate::time::ClockOffset::default(),
                 seq: self.seq,
                 v: 1,
                 change: change.to_owned(),

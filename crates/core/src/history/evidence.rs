@@ -587,6 +587,7 @@ mod tests {
             index: 1,
             created: None,
             written: None,
+            clock_offset: crate::time::ClockOffset::default(),
             seq,
             v: 1,
             change: change.clone().into(),

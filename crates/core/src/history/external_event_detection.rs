@@ -98,7 +98,7 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, group: &GroupKey, service
     if known.newest(EventAspect::Existence, &service.id).is_some() {
         return None;
     }
-    let engine_at = Some(Time(at.0.saturating_add(service.clock_offset)));
+    let engine_at = Some(service.clock_offset.to_swarm(at));
     // Names are unique: the removal of an earlier service came first, and was only seen a moment later.
     let removal = known.removal_before(service).filter(|removal| *removal >= at && removal.since(at) <= TOLERANCE);
     let at = removal.map_or(at, |removal| Time(removal.0 + 1));
@@ -345,8 +345,8 @@ mod tests {
 
     #[test]
     fn a_deploy_is_the_same_after_the_clock_was_corrected() {
-        let deployed = |seconds: i64, clock_offset| Service {
-            clock_offset,
+        let deployed = |seconds: i64, offset| Service {
+            clock_offset: crate::time::ClockOffset(offset),
             ..updated("r/web:1", "r/web:2", seconds, UpdateState::Completed)
         };
         let first = external_events(&world(deployed(5000, 0)), &[], sample::NOW);

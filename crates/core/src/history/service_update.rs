@@ -66,7 +66,7 @@ impl<'a> ServiceUpdate<'a> {
             let at = update.and_then(|update| update.started).or(seen);
             (at.or(service.updated)?, at.is_none(), edit)
         };
-        let engine_at = Some(Time(at.0.saturating_add(service.clock_offset)));
+        let engine_at = Some(service.clock_offset.to_swarm(at));
         let when = EventTime { at, engine_at, is_seen_time };
         let revision = Some(service.revision());
         Some(Self { group, service_id: &service.id, when, edit, revision, is_stored: false, is_last: true })

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::{NodeId, ServiceId};
 use crate::swarm::{GroupKey, HealthState, Service, SpecDifference};
-use crate::time::Time;
+use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// One thing that happened in the cluster outside of all changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +17,7 @@ pub struct ExternalEvent {
     pub at: Time,
     /// The same time as the engine wrote it, whatever the clocks say; `None` if the engine does not say when it happened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub engine_at: Option<Time>,
+    pub engine_at: Option<SwarmTime>,
     /// Set if the engine does not say when it happened: `at` is then a later time, such as that at which this machine saw it.
     #[serde(default)]
     pub is_seen_time: bool,
@@ -135,7 +135,7 @@ pub(crate) struct EventTime {
     /// The time by this machine's clock.
     pub(crate) at: Time,
     /// The time as the engine wrote it.
-    pub(crate) engine_at: Option<Time>,
+    pub(crate) engine_at: Option<SwarmTime>,
     /// Set if it happened then or earlier.
     pub(crate) is_seen_time: bool,
 }
@@ -143,7 +143,10 @@ pub(crate) struct EventTime {
 impl EventTime {
     /// Returns the times of both by one clock: that of this machine may have been corrected since.
     pub(super) fn with(self, other: Self) -> (Time, Time) {
-        self.engine_at.zip(other.engine_at).unwrap_or((self.at, other.at))
+        match self.engine_at.zip(other.engine_at) {
+            Some((own, others)) => (self.at, ClockOffset::between(own, self.at).to_local(others)),
+            None => (self.at, other.at),
+        }
     }
 
     /// Returns whether both happened within a moment.

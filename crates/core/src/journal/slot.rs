@@ -9,7 +9,7 @@ use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
 use crate::sanitize::clean;
 use crate::swarm::GroupKey;
-use crate::time::Time;
+use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// The slot of a change: claim, order, progress and outcome.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,10 +18,12 @@ pub struct ChangeSlot {
     pub config: String,
     /// The config's version index; every write is a compare-and-swap on it.
     pub index: u64,
-    /// The time of the claim, by the swarm leader's clock.
+    /// The time of the claim.
     pub created: Option<Time>,
-    /// The time of the last slot write, by the swarm leader's clock: the end of a change that has ended.
+    /// The time of the last slot write: the end of a change that has ended.
     pub written: Option<Time>,
+    /// The offset between the clocks when it was read.
+    pub clock_offset: ClockOffset,
     /// The change's number within its group, from 1.
     pub seq: u64,
     /// The protocol version that the change needs; a slot above [`VERSION`] is only displayed.
@@ -158,6 +160,11 @@ pub(super) fn number_mistake(number: &str) -> Option<&'static str> {
 }
 
 impl ChangeSlot {
+    /// Returns the time of the claim as the managers wrote it.
+    pub(crate) fn claimed(&self) -> Option<SwarmTime> {
+        self.created.map(|at| self.clock_offset.to_swarm(at))
+    }
+
     /// Parses a slot from its config; `None` if the name is not that of a slot, or the labels name another group.
     pub fn read(
         config: &str,
@@ -195,6 +202,7 @@ impl ChangeSlot {
             index,
             created,
             written: None,
+            clock_offset: ClockOffset::default(),
             seq,
             v,
             change: change.into(),

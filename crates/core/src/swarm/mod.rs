@@ -21,7 +21,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::image::Platform;
-use super::time::Time;
+use super::time::{ClockOffset, Time};
 use crate::id::{NodeId, ServiceId};
 
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
@@ -78,8 +78,12 @@ pub struct Node {
     pub offer: NodeDescription,
     /// The hash of its spec without availability and role: its labels and its name.
     pub rest: UntouchedHash,
-    /// The time at which the managers last wrote it, by their clock: after an edit, and when its engine connects.
+    /// The time at which the managers last wrote it: after an edit, and when its engine connects.
     pub written: Option<Time>,
+    /// The offset with which that time was converted.
+    pub clock_offset: ClockOffset,
+    /// The version index.
+    pub index: u64,
 }
 
 impl Node {
@@ -320,8 +324,8 @@ pub struct Service {
     pub unreadable_log: Option<String>,
     /// The engine's report on the last rollout; also `None` for 60–400 ms after each update.
     pub update: Option<UpdateStatus>,
-    /// The number of milliseconds by which the engine's own times are later than the times above.
-    pub clock_offset: i64,
+    /// The offset with which the times above were converted.
+    pub clock_offset: ClockOffset,
     /// The number of tasks that the engine counts as running, whatever their nodes and images.
     pub running: Option<u64>,
     /// The number of tasks that the engine wants.

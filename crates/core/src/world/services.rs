@@ -249,8 +249,8 @@ impl World {
     fn latest(&self, task: &Task, successor: impl Fn() -> Option<Time>) -> Option<Time> {
         let service = self.services.get(task.service.as_str())?;
         if task.state == TaskState::Running {
-            // A rollout is complete once all its tasks run. Its time is by this machine's clock, those of tasks are not.
-            let completed = Time(service.update.as_ref()?.completed?.0.saturating_add(service.clock_offset));
+            // A rollout is complete once all its tasks run.
+            let completed = service.update.as_ref()?.completed?;
             return Some(completed).filter(|completed| task.created.is_some_and(|created| created < *completed));
         }
         if !task.state.is_over() || service.policy.start_first {

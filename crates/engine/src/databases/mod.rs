@@ -14,8 +14,10 @@ impl Cluster {
     pub(crate) async fn database_report(&self, query: &DatabaseQuery) -> DatabaseReport {
         let report = match &query.to {
             Respondent::Patroni(services) => {
-                let job =
-                    JobName { name: format!("pinnace-ask-{}", uuid::Uuid::now_v7().simple()), change: String::new() };
+                let job = JobName {
+                    name: format!("pinnace-ask-{}", self.docker.process().new_uuid().simple()),
+                    change: String::new(),
+                };
                 let survey = Patroni { docker: &self.docker, services, job }.survey(query.effort).await;
                 survey.map(DatabaseReport::Patroni).map_err(|fault| fault.why())
             }

@@ -13,16 +13,17 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use super::call_monitor::CallMonitor;
-use super::clock_offset::ClockOffset;
+use super::clock_offset::LeaderClock;
 use super::endpoint::{Endpoint, EngineAddress};
 use super::error::{DockerError, OLDEST_API};
 use super::http_client::{EngineCallLimits, HttpClient};
 use super::managers::{Manager, Managers};
 use crate::clock::Clock;
 use crate::http::HttpResponse;
+use crate::process::Process;
 use pinnace_core::id::ServiceId;
 use pinnace_core::sanitize::clean;
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, SwarmTime};
 use pinnace_core::world::CallHealth;
 
 /// The limits of a read. The engine itself gives up after 20 s when the managers do not agree.
@@ -37,22 +38,22 @@ pub struct Ping {
     /// The highest API version of the engine.
     pub api: String,
     /// The time by the engine's clock, in whole seconds.
-    pub date: Option<Time>,
+    pub date: Option<SwarmTime>,
 }
 
 /// A client for one engine. Clones share the connections and the API version.
 #[derive(Clone)]
 pub struct Docker {
     inner: Arc<DockerInner>,
+    process: Arc<Process>,
 }
 
 struct DockerInner {
     endpoint: Endpoint,
     managers: Managers,
     read_only: bool,
-    clock: Clock,
     /// The clock of the swarm's leader.
-    offset: ClockOffset,
+    offset: LeaderClock,
     calls: CallMonitor,
     api: RwLock<Option<String>>,
 }
@@ -85,12 +86,19 @@ impl Docker {
     ) -> Result<Self, DockerError> {
         let addresses: Vec<&EngineAddress> = std::iter::once(&endpoint.host).chain(others).collect();
         let managers = Managers::new(&addresses, headers)?;
-        let clock = match endpoint.host {
-            EngineAddress::Memory(_) => Clock::tokio(),
-            _ => Clock::Machine,
-        };
-        let (offset, calls, api) = (ClockOffset::default(), CallMonitor::default(), RwLock::new(None));
-        Ok(Self { inner: Arc::new(DockerInner { endpoint, managers, read_only, clock, offset, calls, api }) })
+        let (offset, calls, api) = (LeaderClock::default(), CallMonitor::default(), RwLock::new(None));
+        let inner = Arc::new(DockerInner { endpoint, managers, read_only, offset, calls, api });
+        Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
+    }
+
+    /// Makes it the client of another process than this one on the machine's clock: for a simulated swarm.
+    #[must_use]
+    pub fn used_by(self, process: Process) -> Self {
+        Self { process: Arc::new(process), ..self }
+    }
+
+    pub fn process(&self) -> &Process {
+        &self.process
     }
 
     pub fn endpoint(&self) -> &Endpoint {
@@ -106,24 +114,18 @@ impl Docker {
         self.inner.managers.current().address.clone()
     }
 
-    /// Returns the clock of the cluster: tokio's for an engine in this process, else the machine's.
     pub fn clock(&self) -> Clock {
-        self.inner.clock
+        self.process.clock()
     }
 
-    /// Converts a time of the leader's clock to this machine's.
-    pub(super) fn local(&self, at: Option<Time>) -> Option<Time> {
-        self.inner.offset.local(at)
-    }
-
-    /// Returns the number of milliseconds that the leader's clock is ahead of this machine's.
-    pub(super) fn clock_offset(&self) -> i64 {
+    /// Returns how far the leader's clock is ahead of this machine's, as far as it is known.
+    pub(crate) fn clock_offset(&self) -> ClockOffset {
         self.inner.offset.get()
     }
 
     /// Learns the leader's clock from the time at which it wrote an object, whose event has just arrived.
-    pub(super) fn hear_leader(&self, written: Time) {
-        self.inner.offset.hear(written, self.inner.clock.now());
+    pub(super) fn hear_leader(&self, written: SwarmTime) {
+        self.inner.offset.hear(written, self.clock().now());
     }
 
     /// Follows what the calls show.
@@ -158,7 +160,7 @@ impl Docker {
             *known = Some(ping.api.clone());
         }
         if let Some(theirs) = ping.date {
-            self.inner.offset.learn(theirs, self.inner.clock.now());
+            self.inner.offset.learn(theirs, self.clock().now());
         }
         Ok(ping)
     }
@@ -190,7 +192,7 @@ impl Docker {
             return Err(DockerError::TooOld { address: manager.address.clone(), api });
         }
         let date = header("date").and_then(|date| DateTimeParser::new().parse_timestamp(date).ok());
-        Ok(Ping { api, date: date.map(|at| Time(at.as_millisecond())) })
+        Ok(Ping { api, date: date.map(|at| SwarmTime::from_millis(at.as_millisecond())) })
     }
 
     async fn info_of(&self, manager: &Manager, api: &str) -> Result<serde_json::Value, DockerError> {
@@ -269,9 +271,9 @@ impl Docker {
         self.at_own_api(|api| async move {
             let manager = self.inner.managers.current();
             let request = build(what, Method::GET, &format!("{}/v{api}{path}", manager.base), Bytes::new(), &[])?;
-            let sent = self.inner.clock.now();
+            let sent = self.clock().now();
             let answer = manager.http.call(what, request, READ).await?;
-            self.inner.calls.answered(sent, self.inner.clock.now());
+            self.inner.calls.answered(sent, self.clock().now());
             let told = answer.headers.get("api-version").and_then(|told| told.to_str().ok());
             let own = told.filter(|told| is_version(told)).map_or(api, str::to_owned);
             let body = self.good(what, answer).map_err(|fault| fault.of_call(&Method::GET, path))?;
@@ -330,7 +332,7 @@ impl Docker {
         self.may_write(what)?;
         let manager = self.inner.managers.current();
         let request = build(what, method.clone(), &format!("{}/v{api}{path}", manager.base), body.clone(), headers)?;
-        let (http, named, sent) = (manager.http.clone(), what.to_owned(), self.inner.clock.now());
+        let (http, named, sent) = (manager.http.clone(), what.to_owned(), self.clock().now());
         let started = tokio::spawn(async move { http.call(&named, request, WRITE).await });
         let answer = started.await.map_err(|error| DockerError::bad(what, error))?;
         let done = answer.and_then(|answer| self.good(what, answer)).map_err(|fault| fault.of_call(method, path));
@@ -354,7 +356,7 @@ impl Docker {
 
     /// Returns the time by the leader's clock, in seconds since the Unix epoch.
     pub(crate) fn engine_seconds(&self) -> i64 {
-        self.inner.clock.now().0.saturating_add(self.clock_offset()) / 1000
+        self.clock_offset().to_swarm(self.clock().now()).millis() / 1000
     }
 
     fn may_write(&self, what: &str) -> Result<(), DockerError> {

@@ -10,7 +10,7 @@ use std::sync::Mutex;
 
 use crate::lock;
 use pinnace_core::swarm::TaskState;
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
 /// The least difference between two clocks that is corrected, in milliseconds: an HTTP date has whole seconds only, and
 /// its answer was on its way for a while.
@@ -22,7 +22,7 @@ const APART: i64 = 1_000;
 
 /// How far the leader's clock is ahead of this machine's, as far as it is known.
 #[derive(Debug, Default)]
-pub(super) struct ClockOffset(Mutex<LearnedOffset>);
+pub(super) struct LeaderClock(Mutex<LearnedOffset>);
 
 #[derive(Debug, Default)]
 struct LearnedOffset {
@@ -43,19 +43,19 @@ impl LearnedOffset {
     }
 }
 
-impl ClockOffset {
+impl LeaderClock {
     /// Compares the time of the manager that answers with this machine's.
-    pub(super) fn learn(&self, theirs: Time, ours: Time) {
+    pub(super) fn learn(&self, theirs: SwarmTime, ours: Time) {
         let mut known = lock(&self.0);
         if !known.is_of_leader {
-            known.set(theirs.0 - ours.0);
+            known.set(ClockOffset::between(theirs, ours).0);
         }
     }
 
     /// Compares the time at which the leader wrote an object with that at which its event arrived.
-    pub(super) fn hear(&self, written: Time, arrived: Time) {
+    pub(super) fn hear(&self, written: SwarmTime, arrived: Time) {
         let mut known = lock(&self.0);
-        let offset = written.0 - arrived.0;
+        let offset = ClockOffset::between(written, arrived).0;
         match known.last {
             Some((last, at)) if (offset - last).abs() < LEAST => {
                 if arrived.0 - at.0 >= APART {
@@ -67,14 +67,8 @@ impl ClockOffset {
         }
     }
 
-    /// Returns the offset in milliseconds.
-    pub(super) fn get(&self) -> i64 {
-        lock(&self.0).offset
-    }
-
-    /// Converts a time of the leader's clock.
-    pub(super) fn local(&self, at: Option<Time>) -> Option<Time> {
-        at.map(|at| Time(at.0 - self.get()))
+    pub(super) fn get(&self) -> ClockOffset {
+        ClockOffset(lock(&self.0).offset)
     }
 }
 
@@ -82,10 +76,10 @@ impl ClockOffset {
 /// it; if that is not between the task's creation and its last write, the node's clock is wrong.
 pub(super) fn entered(
     state: &TaskState,
-    by_node: Option<Time>,
-    created: Option<Time>,
-    written: Option<Time>,
-) -> Option<Time> {
+    by_node: Option<SwarmTime>,
+    created: Option<SwarmTime>,
+    written: Option<SwarmTime>,
+) -> Option<SwarmTime> {
     match (by_node, created, written) {
         (Some(at), Some(created), Some(written)) if created <= written && !(created..=written).contains(&at) => {
             // A running task was written last when it started. The end of another one is not known: a life that is too
@@ -100,46 +94,50 @@ pub(super) fn entered(
 mod tests {
     use super::*;
 
+    fn swarm(millis: i64) -> SwarmTime {
+        SwarmTime::from_millis(millis)
+    }
+
     #[test]
     fn an_engine_whose_clock_is_off_is_corrected() {
-        let offset = ClockOffset::default();
-        let local = |at: i64| offset.local(Some(Time(at))).unwrap().0;
+        let offset = LeaderClock::default();
+        let local = |at: i64| offset.get().to_local(swarm(at)).0;
         for (theirs, ours, ten_million) in [
             (1_000_900, 1_000_000, 10_000_000),
             (8_200_000, 1_000_000, 2_800_000),
             (8_203_000, 1_002_000, 2_800_000),
             (1_003_000, 1_004_000, 10_000_000),
         ] {
-            offset.learn(Time(theirs), Time(ours));
+            offset.learn(swarm(theirs), Time(ours));
             assert_eq!(local(10_000_000), ten_million, "{theirs} {ours}");
         }
     }
 
     #[test]
     fn the_leaders_clock_counts_and_not_that_of_the_manager_that_answers() {
-        let offset = ClockOffset::default();
+        let offset = LeaderClock::default();
         let hour = 3_600_000;
-        offset.learn(Time(3 * hour), Time(0));
-        assert_eq!(offset.get(), 3 * hour, "the leader's clock is not known");
+        offset.learn(swarm(3 * hour), Time(0));
+        assert_eq!(offset.get().0, 3 * hour, "the leader's clock is not known");
         // The manager was cut off, and gets the events of five minutes at once.
         for late in [300, 240, 20] {
-            offset.hear(Time(-late * 1000), Time(late));
+            offset.hear(swarm(-late * 1000), Time(late));
         }
-        assert_eq!(offset.get(), 3 * hour);
-        offset.hear(Time(9_900), Time(10_000));
-        offset.hear(Time(12_800), Time(13_000));
-        assert_eq!(offset.get(), 0);
-        offset.learn(Time(3 * hour), Time(20_000));
-        assert_eq!(offset.get(), 0);
+        assert_eq!(offset.get().0, 3 * hour);
+        offset.hear(swarm(9_900), Time(10_000));
+        offset.hear(swarm(12_800), Time(13_000));
+        assert_eq!(offset.get().0, 0);
+        offset.learn(swarm(3 * hour), Time(20_000));
+        assert_eq!(offset.get().0, 0);
         // Another manager leads now, whose clock is an hour behind.
-        offset.hear(Time(30_000 - hour), Time(30_100));
-        offset.hear(Time(32_000 - hour), Time(32_100));
-        assert_eq!(offset.get(), -hour - 100);
+        offset.hear(swarm(30_000 - hour), Time(30_100));
+        offset.hear(swarm(32_000 - hour), Time(32_100));
+        assert_eq!(offset.get().0, -hour - 100);
     }
 
     #[test]
     fn a_node_whose_clock_is_off_does_not_lengthen_a_run() {
-        let (created, written) = (Some(Time(1_000)), Some(Time(5_000)));
+        let (created, written) = (Some(swarm(1_000)), Some(swarm(5_000)));
         for (state, by_node, at) in [
             (TaskState::Running, 4_900, 4_900),
             // Three hours behind, and three hours ahead.
@@ -148,8 +146,8 @@ mod tests {
             (TaskState::Failed, -10_795_100, 1_000),
             (TaskState::Failed, 10_804_900, 5_000),
         ] {
-            assert_eq!(entered(&state, Some(Time(by_node)), created, written), Some(Time(at)), "{state} {by_node}");
+            assert_eq!(entered(&state, Some(swarm(by_node)), created, written), Some(swarm(at)), "{state} {by_node}");
         }
-        assert_eq!(entered(&TaskState::Running, Some(Time(7)), None, None), Some(Time(7)));
+        assert_eq!(entered(&TaskState::Running, Some(swarm(7)), None, None), Some(swarm(7)));
     }
 }

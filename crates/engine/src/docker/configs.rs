@@ -21,7 +21,7 @@ use super::error::DockerError;
 use super::json_list_splitter::JsonListSplitter;
 use pinnace_core::sanitize::clean;
 use pinnace_core::secret_reference::SecretKind;
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, Time};
 
 /// The time limit for a list of configs: it can be long.
 const LIST: Duration = Duration::from_secs(30);
@@ -68,9 +68,9 @@ struct ConfigSpec {
 
 /// Reads a config; `None` without an id or a name. Whatever else is missing or of another type is left out of it, so that
 /// the audit of the journal can name the config.
-pub(super) fn config(raw: &RawValue) -> Option<ConfigObject> {
+pub(super) fn config(raw: &RawValue, offset: ClockOffset) -> Option<ConfigObject> {
     let SwarmConfigJson { id, version, created_at, updated_at, spec } = serde_json::from_str(raw.get()).ok()?;
-    let time = |value: &Value| value.as_str().and_then(Time::parse);
+    let time = |value: &Value| offset.read(value.as_str()?);
     let labels = spec.labels.as_object().into_iter().flatten();
     let data = spec.data.as_str().unwrap_or_default();
     Some(ConfigObject {
@@ -174,11 +174,7 @@ impl Docker {
 
     /// Reads a config, with its times on this machine's clock.
     fn stored(&self, raw: &RawValue) -> Option<ConfigObject> {
-        config(raw).map(|config| ConfigObject {
-            created: self.local(config.created),
-            updated: self.local(config.updated),
-            ..config
-        })
+        config(raw, self.clock_offset())
     }
 
     /// Creates a config and returns its id. Data is 1 to 1,023,999 bytes, names up to 64 of `[a-zA-Z0-9-_.]`.

@@ -12,7 +12,7 @@ use super::client::{Docker, READ, filters};
 use super::error::DockerError;
 use super::http_client::{LongRequest, LongTurn};
 use pinnace_core::sanitize::clean;
-use pinnace_core::time::Time;
+use pinnace_core::time::SwarmTime;
 
 /// The maximum length of a line, in bytes; a longer line is an error.
 const MOST: usize = 1 << 20;
@@ -118,7 +118,7 @@ impl Docker {
         self.forget_failed_write();
         // The manager that answers dates removals by its own clock (moby, `daemon/events.go`).
         if event.action != "remove" && event.time_nano > 0 {
-            self.hear_leader(Time(event.time_nano / 1_000_000));
+            self.hear_leader(SwarmTime::from_millis(event.time_nano / 1_000_000));
         }
     }
 

@@ -18,6 +18,8 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 
 use super::{Docker, Endpoint, EngineAddress};
+use crate::clock::Clock;
+use crate::process::Process;
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/captures")
@@ -122,7 +124,9 @@ impl FakeEngine {
     pub(crate) fn docker(&self, read_only: bool) -> Docker {
         let own = self.clone();
         let host = EngineAddress::Memory(Arc::new(move |_| own.connect()));
-        Docker::new(Endpoint { name: "test".into(), host }, read_only).unwrap()
+        Docker::new(Endpoint { name: "test".into(), host }, read_only)
+            .unwrap()
+            .used_by(Process::simulated(Clock::tokio_at(pinnace_core::sample::NOW), 1))
     }
 
     fn connect(&self) -> io::Result<tokio::io::DuplexStream> {

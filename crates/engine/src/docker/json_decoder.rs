@@ -27,7 +27,7 @@ use pinnace_core::swarm::{
     PlacementRules, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
     SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, Time};
 
 pub(super) use task_decoder::TaskDecoder;
 
@@ -60,8 +60,8 @@ fn number(value: &Value, path: &str) -> Option<u64> {
     member(value, path).and_then(Value::as_u64)
 }
 
-fn time(value: &Value, path: &str) -> Option<Time> {
-    member(value, path).and_then(Value::as_str).and_then(Time::parse)
+fn time(value: &Value, path: &str, offset: ClockOffset) -> Option<Time> {
+    offset.read(member(value, path)?.as_str()?)
 }
 
 /// Reads a duration in nanoseconds at a path.
@@ -89,7 +89,7 @@ fn word<T: From<String>>(value: &Value, path: &str, default: &str) -> T {
 }
 
 /// Reads a node; `None` if it has no id.
-pub(super) fn node(raw: &RawValue) -> Option<Node> {
+pub(super) fn node(raw: &RawValue, offset: ClockOffset) -> Option<Node> {
     let value: Value = serde_json::from_str(raw.get()).ok()?;
     let id = exact(&value, "/ID");
     let address = text(&value, "/Status/Addr");
@@ -115,7 +115,9 @@ pub(super) fn node(raw: &RawValue) -> Option<Node> {
         labels: labels(&value, "/Spec/Labels"),
         engine_labels: labels(&value, "/Description/Engine/Labels"),
         offer: placement_inputs::offer(&value),
-        written: time(&value, "/UpdatedAt"),
+        written: time(&value, "/UpdatedAt", offset),
+        clock_offset: offset,
+        index: number(&value, "/Version/Index").unwrap_or(0),
         rest: spec_fields::node_rest_hash(value.get("Spec").unwrap_or(&Value::Null)),
         id: Some(id).filter(|id| !id.is_empty())?.into(),
     })
@@ -144,11 +146,11 @@ pub(super) struct ServiceJson<'a> {
 
 impl ServiceJson<'_> {
     /// Converts to the core's service; `None` without a name or a readable spec.
-    pub(super) fn service(&self) -> Option<Service> {
+    pub(super) fn service(&self, offset: ClockOffset) -> Option<Service> {
         let mut spec: Value = serde_json::from_str(self.spec.get()).ok()?;
         let mut previous: Option<Value> =
             self.previous.and_then(|raw| serde_json::from_str(raw.get()).ok()).filter(Value::is_object);
-        let moment = |value: &Value| value.as_str().and_then(Time::parse);
+        let moment = |value: &Value| offset.read(value.as_str()?);
         let previous_differs =
             previous.as_ref().map(|previous| spec_fields::differences(&spec, previous)).unwrap_or_default();
         let places = spec_fields::places(&spec);
@@ -193,8 +195,8 @@ impl ServiceJson<'_> {
                 .iter()
                 .any(|path| !list(&spec, path).is_empty()),
             unreadable_log: placement_inputs::unreadable_log(&spec),
-            update: update(&self.update),
-            clock_offset: 0,
+            update: update(&self.update, offset),
+            clock_offset: offset,
             running: number(&self.status, "/RunningTasks"),
             desired: number(&self.status, "/DesiredTasks"),
             completed: number(&self.status, "/CompletedTasks"),
@@ -203,8 +205,8 @@ impl ServiceJson<'_> {
 }
 
 /// Reads a service; `None` if it is unreadable.
-pub(super) fn service(raw: &RawValue) -> Option<Service> {
-    serde_json::from_str::<ServiceJson<'_>>(raw.get()).ok()?.service()
+pub(super) fn service(raw: &RawValue, offset: ClockOffset) -> Option<Service> {
+    serde_json::from_str::<ServiceJson<'_>>(raw.get()).ok()?.service(offset)
 }
 
 /// Cuts a spec and the previous one into their parts; `None` if they cannot differ in any.
@@ -338,13 +340,13 @@ fn writable(spec: &Value) -> impl Iterator<Item = &Value> {
         .filter(|mount| !flag(mount, "/ReadOnly") && !exact(mount, "/Source").is_empty())
 }
 
-fn update(value: &Value) -> Option<UpdateStatus> {
+fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
     let state = text(value, "/State");
     (!state.is_empty()).then(|| UpdateStatus {
         state: UpdateState::from(state),
         message: text(value, "/Message"),
-        started: time(value, "/StartedAt"),
-        completed: time(value, "/CompletedAt"),
+        started: time(value, "/StartedAt", offset),
+        completed: time(value, "/CompletedAt", offset),
     })
 }
 
@@ -508,19 +510,19 @@ mod tests {
     #[test]
     fn a_list_loses_nothing_but_the_odd_entry() {
         for file in ["base-nodes.json", "70-nodes-node3-down.json"] {
-            list(file, json_decoder::node);
+            list(file, |raw| json_decoder::node(raw, ClockOffset::default()));
         }
         for file in ["kitchen-sink-service.json", "70-services-pgedge-like.json", "22-service-after-auto-rollback.json"]
         {
-            list(file, json_decoder::service);
+            list(file, |raw| json_decoder::service(raw, ClockOffset::default()));
         }
         for file in ["base-tasks-list-all.json", "A0-tasks-exit1.json"] {
-            list(file, |raw| json_decoder::TaskDecoder::new(true).read(raw));
+            list(file, |raw| json_decoder::TaskDecoder::new(true, ClockOffset::default()).read(raw));
         }
         let config = json!({"ID": "a", "Version": {"Index": 7}, "CreatedAt": "2026-11-20T08:50:28.93124389Z",
         "Spec": {"Name": "pinnace.s.x.1", "Labels": {"pinnace.v": "1"}, "Data": "e30="}});
         mutate(&config, |what, mutated| {
-            let read = configs::config(&RawValue::from_string(mutated.to_string()).unwrap());
+            let read = configs::config(&RawValue::from_string(mutated.to_string()).unwrap(), ClockOffset::default());
             // The audit of the journal names whatever has an id and a name.
             let has = |pointer: &str| mutated.pointer(pointer).is_some_and(Value::is_string);
             assert_eq!(read.is_some(), has("/ID") && has("/Spec/Name"), "{what}");

@@ -22,7 +22,7 @@ use super::http_client::{LongRequest, LongTurn};
 use pinnace_core::id::NodeId;
 use pinnace_core::logs::LogOrigin;
 use pinnace_core::sanitize::clean;
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
 /// The most bytes that are held while the end of a piece is awaited.
 const MOST: usize = 1 << 20;
@@ -111,7 +111,7 @@ impl Docker {
             LogTarget::Task(id) => format!("/tasks/{}/logs", encoded(id)),
         };
         let tail = range.tail.map_or("all".to_owned(), |tail| tail.to_string());
-        let since = range.since.map(|since| since.0.saturating_add(self.clock_offset()).max(0));
+        let since = range.since.map(|since| self.clock_offset().to_swarm(since).millis().max(0));
         let since = since.map(|at| format!("&since={}.{:03}", at / 1000, at % 1000)).unwrap_or_default();
         let follow = u8::from(range.follow);
         let query = format!("stdout=1&stderr=1&timestamps=1&details=1&tail={tail}&follow={follow}{since}");
@@ -129,8 +129,7 @@ impl LogStream {
     pub async fn next(&mut self) -> Option<Result<LogPiece, DockerError>> {
         loop {
             if let Some(piece) = self.ready.pop_front() {
-                let at = self.docker.local(piece.at);
-                return Some(Ok(LogPiece { at, ..piece }));
+                return Some(Ok(piece));
             }
             if self.over {
                 return None;
@@ -190,17 +189,17 @@ impl LogStream {
             let mut frame = self.left.split_to(length.min(self.left.len())).freeze();
             while !frame.is_empty() {
                 let end = frame.iter().position(|byte| *byte == b'\n').map_or(frame.len(), |at| at + 1);
-                self.ready.push_back(read(source, &frame.split_to(end)));
+                self.ready.push_back(read(source, &frame.split_to(end), self.docker.clock_offset()));
             }
         }
     }
 
     fn take_lines(&mut self, last: bool) {
         while let Some(end) = piece_end(&self.left) {
-            self.ready.push_back(read(LogOrigin::Out, &self.left.split_to(end).freeze()));
+            self.ready.push_back(read(LogOrigin::Out, &self.left.split_to(end).freeze(), self.docker.clock_offset()));
         }
         if !self.left.is_empty() && (last || self.left.len() > MOST) {
-            self.ready.push_back(read(LogOrigin::Out, &self.left.split().freeze()));
+            self.ready.push_back(read(LogOrigin::Out, &self.left.split().freeze(), self.docker.clock_offset()));
         }
     }
 }
@@ -223,8 +222,8 @@ fn first_word(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     bytes.iter().position(|byte| *byte == b' ').map(|at| (&bytes[..at], &bytes[at + 1..]))
 }
 
-fn parse_time(word: &[u8]) -> Option<Time> {
-    Time::parse(str::from_utf8(word).ok()?)
+fn parse_time(word: &[u8]) -> Option<SwarmTime> {
+    SwarmTime::parse(str::from_utf8(word).ok()?)
 }
 
 fn parse_details(word: &[u8]) -> Option<&str> {
@@ -232,12 +231,12 @@ fn parse_details(word: &[u8]) -> Option<&str> {
 }
 
 /// Parses `TIME KEY=VALUE,… TEXT`; a missing time or missing details are accepted.
-fn read(source: LogOrigin, received: &Bytes) -> LogPiece {
+fn read(source: LogOrigin, received: &Bytes, offset: ClockOffset) -> LogPiece {
     let (mut at, mut details, mut rest) = (None, "", &received[..]);
     if let Some((word, after)) = first_word(rest)
         && let Some(time) = parse_time(word)
     {
-        (at, rest) = (Some(time), after);
+        (at, rest) = (Some(offset.to_local(time)), after);
     }
     if let Some((word, after)) = first_word(rest)
         && let Some(found) = parse_details(word)
@@ -268,10 +267,10 @@ mod tests {
 
     #[test]
     fn a_line_with_details() {
-        let line = read(LogOrigin::Out, &format!("{HEADER}up 3\n").into());
+        let line = read(LogOrigin::Out, &format!("{HEADER}up 3\n").into(), ClockOffset::default());
         assert_eq!(line.at.unwrap().to_string(), "2026-11-20T10:35:22.645Z");
         assert_eq!((line.task.as_deref(), line.node.as_deref(), &line.text[..]), (Some("t"), Some("n"), &b"up 3"[..]));
-        let report = read(LogOrigin::Engine, &"Error grabbing logs: rpc error".into());
+        let report = read(LogOrigin::Engine, &"Error grabbing logs: rpc error".into(), ClockOffset::default());
         assert_eq!((report.at, &report.text[..]), (None, &b"Error grabbing logs: rpc error"[..]));
         assert!(!line.is_partial && !report.is_partial);
     }
@@ -281,7 +280,7 @@ mod tests {
         let piece = format!("{HEADER}{}", "x".repeat(PIECE));
         assert_eq!(piece_end(piece.as_bytes()), None);
         assert_eq!(piece_end(format!("{piece}{HEADER}end\r\n").as_bytes()), Some(piece.len()));
-        assert!(read(LogOrigin::Out, &piece.into()).is_partial);
+        assert!(read(LogOrigin::Out, &piece.into(), ClockOffset::default()).is_partial);
         let quoting = format!("{HEADER}another log says {HEADER}up\r\n");
         assert_eq!(piece_end(quoting.as_bytes()), Some(quoting.len()));
     }

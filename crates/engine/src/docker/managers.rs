@@ -99,6 +99,7 @@ impl Managers {
                 asked += 1;
             }
             let answer = tokio::select! {
+                biased;
                 answer = answers.next() => answer,
                 () = sleep(APART), if asked < count => continue,
             };

@@ -20,6 +20,7 @@ use pinnace_core::journal::Direction;
 use pinnace_core::plan::{SpecEdit, Target};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Node, WHOLE_NODE};
+use pinnace_core::time::ClockOffset;
 
 /// A node at one version, read for an update, with its raw spec. The raw spec does not leave this module.
 #[derive(Clone)]
@@ -55,12 +56,12 @@ struct NodeVersion {
 }
 
 impl NodeRevision {
-    fn read(body: &[u8], api: String) -> Option<Self> {
+    fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let whole: &RawValue = serde_json::from_slice(body).ok()?;
         let NodeJson { spec, version } = serde_json::from_str(whole.get()).ok()?;
         let raw = spec.get().to_owned();
         Some(Self {
-            node: json_decoder::node(whole)?,
+            node: json_decoder::node(whole, offset)?,
             index: version.index,
             api,
             spec: serde_json::from_str(&raw).ok()?,
@@ -86,7 +87,7 @@ impl Docker {
     pub(crate) async fn node_for_update(&self, node_id: &NodeId) -> Result<NodeRevision, DockerError> {
         let what = format!("reading node {}", clean(node_id));
         let (body, api) = self.get_with_api(&what, &format!("/nodes/{}", encoded(node_id))).await?;
-        NodeRevision::read(&body, api).ok_or_else(|| DockerError::bad(&what, "it is not a node"))
+        NodeRevision::read(&body, api, self.clock_offset()).ok_or_else(|| DockerError::bad(&what, "it is not a node"))
     }
 
     /// Posts the spec that was read, with these edits applied, at the version that was read; or removes the node.

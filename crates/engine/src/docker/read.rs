@@ -66,7 +66,7 @@ impl Docker {
     pub(crate) async fn list_nodes(&self) -> Result<ApiListing<Node>, DockerError> {
         let what = "reading the nodes";
         let body = self.get_bytes(what, "/nodes").await?;
-        listing(what, &body, json_decoder::node)
+        listing(what, &body, |raw| json_decoder::node(raw, self.clock_offset()))
     }
 
     /// Reads one service by id or name, without task counts.
@@ -77,18 +77,7 @@ impl Docker {
         let what = format!("reading service {}", clean(id_or_name));
         let body = self.get_bytes(&what, &format!("/services/{}", encoded(id_or_name))).await?;
         let raw: &RawValue = from_slice(&body).map_err(|error| DockerError::bad(&what, error))?;
-        let service = json_decoder::service(raw).ok_or_else(|| DockerError::bad(&what, "it is not a service"))?;
-        Ok(self.timed(service))
-    }
-
-    /// Puts a service's times on this machine's clock.
-    pub(super) fn timed(&self, mut service: Service) -> Service {
-        service.clock_offset = self.clock_offset();
-        (service.created, service.updated) = (self.local(service.created), self.local(service.updated));
-        if let Some(update) = &mut service.update {
-            (update.started, update.completed) = (self.local(update.started), self.local(update.completed));
-        }
-        service
+        json_decoder::service(raw, self.clock_offset()).ok_or_else(|| DockerError::bad(&what, "it is not a service"))
     }
 
     /// Lists tasks.
@@ -115,16 +104,13 @@ impl Docker {
             TaskFilter::History(ids) => filters(&[("service", &strs(ids))]),
         };
         let body = self.get_bytes(what, &format!("/tasks?{filters}")).await?;
-        let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)));
+        let mut decoder = TaskDecoder::new(matches!(which, TaskFilter::History(_)), self.clock_offset());
         let mut listed = entries(what, &body)?;
         if matches!(which, TaskFilter::On(_)) {
             let label = format!("\"{}\":", super::containers::JOB);
             listed.retain(|raw| !raw.get().contains(&label));
         }
-        let mut tasks = readable(what, listed, |raw| {
-            let task = decoder.read(raw)?;
-            Some(Task { created: self.local(task.created), since: self.local(task.since), ..task })
-        });
+        let mut tasks = readable(what, listed, |raw| decoder.read(raw));
         keep_newest_of_slots(&mut tasks.items);
         Ok(tasks)
     }
@@ -239,10 +225,16 @@ const KEPT: usize = 50;
 
 #[cfg(test)]
 mod tests {
+    use pinnace_core::time::ClockOffset;
+
     use std::time::Duration;
 
     use super::*;
     use crate::docker::fake_engine::capture;
+
+    fn service(raw: &RawValue) -> Option<Service> {
+        json_decoder::service(raw, ClockOffset::default())
+    }
 
     fn each<T>(what: &str, body: &[u8], read: impl Fn(&RawValue) -> Option<T>) -> Result<Vec<T>, DockerError> {
         Ok(listing(what, body, read)?.items)
@@ -250,16 +242,19 @@ mod tests {
     use pinnace_core::swarm::{FailureAction, NodeState, RestartCondition, ServiceMode, TaskState, UpdateState};
 
     fn services(name: &str) -> Vec<Service> {
-        each("x", capture(name).as_bytes(), json_decoder::service).unwrap()
+        each("x", capture(name).as_bytes(), service).unwrap()
     }
 
     fn tasks(name: &str) -> Vec<Task> {
-        each("x", capture(name).as_bytes(), |raw| TaskDecoder::new(true).read(raw)).unwrap()
+        each("x", capture(name).as_bytes(), |raw| TaskDecoder::new(true, ClockOffset::default()).read(raw)).unwrap()
     }
 
     #[test]
     fn nodes_of_a_swarm_with_one_down() {
-        let nodes = each("x", capture("70-nodes-node3-down.json").as_bytes(), json_decoder::node).unwrap();
+        let nodes = each("x", capture("70-nodes-node3-down.json").as_bytes(), |raw| {
+            json_decoder::node(raw, ClockOffset::default())
+        })
+        .unwrap();
         assert_eq!(nodes.len(), 3);
         let down = nodes.iter().find(|node| node.hostname == "node-3").unwrap();
         assert_eq!((&down.state, down.state_message.as_str()), (&NodeState::Down, "heartbeat failure"));
@@ -276,13 +271,13 @@ mod tests {
         assert_eq!(services[0].restart, RestartCondition::Any);
         assert_eq!(services[0].stop_grace, Duration::from_secs(10));
         assert!(!services[0].constraints.is_empty());
-        assert!(each("x", capture("base-services-list.json").as_bytes(), json_decoder::service).is_ok());
+        assert!(each("x", capture("base-services-list.json").as_bytes(), service).is_ok());
     }
 
     #[test]
     fn a_rollout_that_was_rolled_back() {
         let body = format!("[{}]", capture("22-service-after-auto-rollback.json"));
-        let service = each("x", body.as_bytes(), json_decoder::service).unwrap().remove(0);
+        let service = each("x", body.as_bytes(), service).unwrap().remove(0);
         let update = service.update.clone().unwrap();
         assert_eq!((&update.state, update.message.as_str()), (&UpdateState::RollbackCompleted, "rollback completed"));
         assert!(service.previous.is_none() && service.previous_differs.is_empty());
@@ -309,7 +304,7 @@ mod tests {
     fn an_odd_entry_costs_itself_only() {
         let body = br#"[7, null, {"ID": 5}, {"ID":"a","Spec":{"Name":"x\u001b[2Jy","Labels":{"k":"v\u202e","n":null},
             "Mode":{"Quantum":{}},"TaskTemplate":null},"UpdateStatus":{"State":"pondering"},"ServiceStatus":"?"}]"#;
-        let services = each("x", body, json_decoder::service).unwrap();
+        let services = each("x", body, service).unwrap();
         assert_eq!(services.len(), 1);
         assert_eq!((services[0].name.as_str(), services[0].label("k")), ("xy", Some("v")));
         assert_eq!(services[0].mode, ServiceMode::Other("Quantum".into()));
@@ -322,16 +317,16 @@ mod tests {
             ("null", ServiceMode::Other("unknown".into())),
         ] {
             let body = format!(r#"[{{"ID":"a","Spec":{{"Name":"x","Mode":{mode}}}}}]"#);
-            assert_eq!(each("x", body.as_bytes(), json_decoder::service).unwrap()[0].mode, wanted, "{mode}");
+            assert_eq!(each("x", body.as_bytes(), service).unwrap()[0].mode, wanted, "{mode}");
         }
         assert_eq!(services[0].update.as_ref().unwrap().state, UpdateState::Other("pondering".into()));
         let body = br#"[{"ID":"t","ServiceID":"s","Status":{"State":"dreaming","Err":null},"Slot":"x","Spec":null},
             {"ID":"u","Status":[],"NodeID":null,"DesiredState":9}]"#;
-        let tasks = each("x", body, |raw| TaskDecoder::new(true).read(raw)).unwrap();
+        let tasks = each("x", body, |raw| TaskDecoder::new(true, ClockOffset::default()).read(raw)).unwrap();
         assert_eq!(tasks.len(), 2);
         assert_eq!(tasks[0].state, TaskState::Other("dreaming".into()));
-        assert_eq!(each("x", b"null", json_decoder::node).unwrap(), []);
-        assert!(each("x", b"<html>", json_decoder::node).is_err());
+        assert_eq!(each("x", b"null", |raw| json_decoder::node(raw, ClockOffset::default())).unwrap(), []);
+        assert!(each("x", b"<html>", |raw| json_decoder::node(raw, ClockOffset::default())).is_err());
     }
 
     #[test]
@@ -348,7 +343,9 @@ mod tests {
         all.push(task(7, r#""Slot":2"#));
         all.push(task(8, r#""NodeID":"n""#));
         let body = format!("[{}]", all.join(","));
-        let mut tasks = listing("x", body.as_bytes(), |raw| TaskDecoder::new(false).read(raw)).unwrap().items;
+        let mut tasks = listing("x", body.as_bytes(), |raw| TaskDecoder::new(false, ClockOffset::default()).read(raw))
+            .unwrap()
+            .items;
         keep_newest_of_slots(&mut tasks);
         let ids: Vec<_> = tasks.into_iter().map(|one| one.id).collect();
         let newest = (2951..3000).rev().map(|at| at.to_string());

@@ -71,7 +71,7 @@ impl Docker {
 
     /// Reads an entry of it; `None` if it is unreadable.
     fn read_service(&self, raw: &RawValue) -> Option<Service> {
-        json_decoder::service(raw).map(|service| self.timed(service))
+        json_decoder::service(raw, self.clock_offset())
     }
 
     /// Lists all services or those with these ids like [`Docker::list_services`], and leaves out those that are known.

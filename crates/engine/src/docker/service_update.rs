@@ -25,6 +25,7 @@ use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Service, UntouchedHash};
+use pinnace_core::time::ClockOffset;
 
 /// The state of a service with regard to a step's edits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,11 +75,18 @@ impl fmt::Debug for ServiceRevision {
 }
 
 impl ServiceRevision {
-    fn read(body: &[u8], api: String) -> Option<Self> {
+    fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
         let raw = body.spec.get().to_owned();
         let previous = body.previous.map(|previous| previous.get().to_owned());
-        Some(Self { service: body.service()?, api, spec: serde_json::from_str(&raw).ok()?, raw, paced: None, previous })
+        Some(Self {
+            service: body.service(offset)?,
+            api,
+            spec: serde_json::from_str(&raw).ok()?,
+            raw,
+            paced: None,
+            previous,
+        })
     }
 
     /// Returns the version index that a post would use.
@@ -125,8 +133,8 @@ impl Docker {
     pub async fn get_for_update(&self, service_id: &ServiceId) -> Result<ServiceRevision, DockerError> {
         let what = format!("reading service {}", clean(service_id));
         let (body, api) = self.get_with_api(&what, &format!("/services/{}", encoded(service_id))).await?;
-        let read = ServiceRevision::read(&body, api).ok_or_else(|| DockerError::bad(&what, "it is not a service"))?;
-        Ok(ServiceRevision { service: self.timed(read.service), ..read })
+        ServiceRevision::read(&body, api, self.clock_offset())
+            .ok_or_else(|| DockerError::bad(&what, "it is not a service"))
     }
 
     /// Posts the spec that was read, with these edits applied, at the version that was read, never a newer one.

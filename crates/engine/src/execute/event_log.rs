@@ -30,7 +30,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Trouble { text } => tracing::warn!("change {change}: {text}"),
         ChangeEventKind::Asked { question } => tracing::info!("change {change} asks: {}", question.describe(plan)),
         ChangeEventKind::Hold { unit, state } => tracing::info!("change {change}: {}: hold: {state:?}", name(unit)),
-        ChangeEventKind::Compared { .. } => {}
+        ChangeEventKind::Announced { .. } | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
         ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.label()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),

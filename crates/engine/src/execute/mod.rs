@@ -18,7 +18,7 @@ use tokio::sync::mpsc;
 
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use crate::identity;
+use crate::process::Process;
 use pinnace_core::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, SentCommand};
 use pinnace_core::id::ChangeId;
@@ -40,14 +40,14 @@ pub struct ExecuteOptions {
 }
 
 impl ExecuteOptions {
-    /// Returns the options that the settings give to a change by the operator of this process.
-    pub fn new(settings: &Settings, mode: ExecutionPolicy) -> Self {
+    /// Returns the options that the settings give to a change by the operator of a process.
+    pub fn new(process: &Process, settings: &Settings, mode: ExecutionPolicy) -> Self {
         Self {
             mode,
             settle: settings.settle(),
             stuck: settings.stuck(),
             probe_image: settings.probe_image.clone(),
-            by: identity::operator(),
+            by: process.operator(),
         }
     }
 }
@@ -184,18 +184,8 @@ pub async fn execute(
 }
 
 /// Returns the id of the change that is taken over, or creates one for a new change.
-pub fn change_id(admitted: &Admitted) -> ChangeId {
-    admitted.takeover().map_or_else(new_change, |takeover| takeover.change.clone())
-}
-
-/// Creates the id of a new change: a `UUIDv7`, so that ids sort by age.
-pub fn new_change() -> ChangeId {
-    uuid::Uuid::now_v7().to_string().into()
-}
-
-/// Creates a random name for the owner of a slot.
-fn owner() -> String {
-    uuid::Uuid::now_v7().simple().to_string()[16..].to_owned()
+pub fn change_id(process: &Process, admitted: &Admitted) -> ChangeId {
+    admitted.takeover().map_or_else(|| process.new_change(), |takeover| takeover.change.clone())
 }
 
 #[cfg(test)]

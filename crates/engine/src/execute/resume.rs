@@ -5,10 +5,9 @@ use super::concurrent_checks::absent_nodes;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, still_holds};
-use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
+use super::{ChangeChannels, ExecuteOptions, StartRefusal};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use crate::identity;
 use crate::journal::Liveness;
 use pinnace_core::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Progress};
@@ -46,7 +45,7 @@ pub enum TakeoverRefusal {
 }
 
 /// Reads a change from the store, because the texts in a world are sanitised for the screen, and checks that its owner is silent.
-/// The slot is not read again after that: if the owner wakes up, the takeover's write fails.
+/// The takeover starts from the slot as it was last read: if the owner wakes up after that, the takeover's write fails.
 pub(super) async fn unfinished(
     cluster: &Cluster,
     takeover: &Takeover,
@@ -54,12 +53,12 @@ pub(super) async fn unfinished(
 ) -> Result<Unfinished, TakeoverRefusal> {
     let journal = &cluster.journal;
     let slots = journal.slots().await.map_err(TakeoverRefusal::Fault)?;
-    let slot = slots.into_iter().find(|slot| slot.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
+    let mut slot = slots.into_iter().find(|slot| slot.change == takeover.change).ok_or(TakeoverRefusal::Gone)?;
     let record =
         journal.record(&slot.change).await.map_err(TakeoverRefusal::Fault)?.ok_or(TakeoverRefusal::NoRecord)?;
     if !is_silent(&slot)
         && slot.held_unit().is_none()
-        && journal.liveness(&slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive
+        && journal.liveness(&mut slot).await.map_err(TakeoverRefusal::Fault)? == Liveness::Alive
     {
         return Err(TakeoverRefusal::OwnerAlive(slot.labels.by));
     }
@@ -93,7 +92,7 @@ pub(super) async fn begin(
         may_update(&cluster, &record.plan).await?;
     }
     let nodes = reached_nodes(&cluster).await?;
-    let mine = owner();
+    let mine = cluster.docker.process().new_owner();
     let keeper = SlotWriter::start(
         cluster.journal.clone(),
         ChangeSlot { v: record.v, ..slot.clone() },
@@ -102,7 +101,7 @@ pub(super) async fn begin(
     let (name, by) = (mine.clone(), taker(&options.by, &slot.labels.by));
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
-    let why = clean(reason);
+    let (why, home) = (clean(reason), cluster.docker.process().identity());
     let taken = keeper
         .write(move |labels| {
             labels.owner = name;
@@ -112,7 +111,7 @@ pub(super) async fn begin(
                 let first = std::mem::take(&mut labels.why);
                 labels.why = if first.is_empty() { why } else { format!("{first}; resumed: {why}") };
             }
-            labels.home = identity::process();
+            labels.home = home;
             labels.add_order(takeover);
         })
         .await;
@@ -135,6 +134,9 @@ pub(super) async fn begin(
     run.answered = absent_nodes(&run.record.plan, &nodes);
     run.answered.push(slot.labels.sum.clone());
     run.emit(begun);
+    if let Some(post) = slot.labels.post {
+        run.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
+    }
     if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) =
         run.clear_helpers(slot.labels.has_switchover()).await
     {

@@ -118,14 +118,17 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Ordered { order });
     }
 
-    /// Applies an event to the progress and sends it; the log keeps all events but the updates of task states.
+    /// Applies an event to the progress and sends it; the log keeps all events but observations and announcements.
     pub(super) fn emit(&mut self, kind: ChangeEventKind) {
         let event = ChangeEvent { index: self.log.len() as u64, at: self.cluster.docker.clock().now(), kind };
         self.progress.apply(&event);
         log_event(&self.record, &event.kind);
         if !matches!(
             event.kind,
-            ChangeEventKind::Tasks { .. } | ChangeEventKind::Logged { .. } | ChangeEventKind::Compared { .. }
+            ChangeEventKind::Announced { .. }
+                | ChangeEventKind::Tasks { .. }
+                | ChangeEventKind::Logged { .. }
+                | ChangeEventKind::Compared { .. }
         ) {
             self.log.push(event.clone());
         }
@@ -314,6 +317,9 @@ impl ChangeRun {
             labels.post = post;
         })
         .await?;
+        if let Some(post) = post {
+            self.emit(ChangeEventKind::Announced { unit, index: post.index });
+        }
         self.emit(ChangeEventKind::Unit { unit, state });
         self.log_locally(LoggedEventKind::Unit { unit, state }).await;
         Ok(())

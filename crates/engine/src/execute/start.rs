@@ -7,10 +7,9 @@ use super::concurrent_checks::{absent_nodes, concurrent_changes};
 use super::drivers::driver;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::{ChangeRun, append_to_local_log};
-use super::{ChangeChannels, ExecuteOptions, StartRefusal, owner};
+use super::{ChangeChannels, ExecuteOptions, StartRefusal};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use crate::identity;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
 use pinnace_core::admission::Admitted;
@@ -126,7 +125,7 @@ async fn claim(
     not_in_the_swarm(cluster, plan).await?;
     let labels = SlotContent {
         group: plan.group.to_string(),
-        owner: owner(),
+        owner: cluster.docker.process().new_owner(),
         beat: 0,
         state: ChangeState::Running,
         units: vec![StepState::Untouched; plan.steps.len()],
@@ -135,7 +134,7 @@ async fn claim(
         why: clean(&plan.reason(reason)),
         at: Some(cluster.docker.clock().now()),
         sum: clean(&plan.summary()),
-        home: identity::process(),
+        home: cluster.docker.process().identity(),
         extra: std::collections::BTreeMap::new(),
     };
     let began = cluster.docker.clock().boottime();
@@ -182,7 +181,7 @@ fn taken(slot: ChangeSlot, change: &ChangeId) -> StartRefusal {
 /// closed.
 async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let slots = cluster.journal.slots_of(&plan.group).await.map_err(StartRefusal::Fault)?;
-    let Some(newest) = slots.last().cloned() else {
+    let Some(mut newest) = slots.last().cloned() else {
         return if plan.parent == 0 {
             Ok(())
         } else {
@@ -200,8 +199,10 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
     if newest.is_foreign() {
         return Err(StartRefusal::Newer { change: newest.change });
     }
-    if !newest.is_unbegun() || cluster.journal.liveness(&newest).await.map_err(StartRefusal::Fault)? == Liveness::Alive
-    {
+    let is_silent = newest.is_unbegun()
+        && cluster.journal.liveness(&mut newest).await.map_err(StartRefusal::Fault)? == Liveness::Unresponsive;
+    // A write that came late may have begun or ended it.
+    if !is_silent || !newest.is_unbegun() || newest.labels.state.is_terminal() {
         return Err(StartRefusal::GroupBusy { change: newest.change, by: newest.labels.by });
     }
     close(cluster, newest).await
@@ -228,7 +229,7 @@ async fn same_pins(cluster: &Cluster, slots: Vec<ChangeSlot>, plan: &Plan) -> Re
 async fn close(cluster: &Cluster, slot: ChangeSlot) -> Result<(), StartRefusal> {
     let (change, by) = (slot.change.clone(), slot.labels.by.clone());
     let keeper = SlotWriter::start(cluster.journal.clone(), slot, cluster.docker.clock().boottime());
-    let mine = owner();
+    let mine = cluster.docker.process().new_owner();
     let voided = keeper
         .write(move |labels| {
             labels.owner = mine;

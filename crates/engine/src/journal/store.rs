@@ -14,7 +14,7 @@ use super::file_store::FileStore;
 use super::object_store::JournalObjectStore;
 use crate::clock::Clock;
 use crate::docker::{ConfigObject, Docker, DockerError};
-use crate::identity;
+use crate::process::Process;
 use pinnace_core::change::ChangeEvent;
 use pinnace_core::id::ChangeId;
 use pinnace_core::journal::{
@@ -84,9 +84,14 @@ impl Journal {
         self.docker.clock()
     }
 
+    fn read(&self, config: &ConfigObject) -> Option<ChangeSlot> {
+        let slot = ChangeSlot::read(&config.id, config.index, config.created, &config.name, &config.labels)?;
+        Some(ChangeSlot { written: config.updated, clock_offset: self.docker.clock_offset(), ..slot })
+    }
+
     /// Lists all slots of all groups.
     pub async fn slots(&self) -> Result<Vec<ChangeSlot>, DockerError> {
-        self.store.labelled(&[LABEL_V], |config| read(&config)).await
+        self.store.labelled(&[LABEL_V], |config| self.read(&config)).await
     }
 
     /// Lists all slots of all groups, also those in the swarm's own store if this journal is on disk, as far as they can be
@@ -103,7 +108,7 @@ impl Journal {
     pub(crate) async fn slots_of(&self, group: &GroupKey) -> Result<Vec<ChangeSlot>, DockerError> {
         let hash = group.hash();
         let filter = format!("{LABEL_GROUP}={hash}");
-        let of_group = |config: ConfigObject| read(&config).filter(|slot| slot.group_hash == hash);
+        let of_group = |config: ConfigObject| self.read(&config).filter(|slot| slot.group_hash == hash);
         let mut slots = self.store.labelled(&[LABEL_V, &filter], of_group).await?;
         slots.sort_by_key(|slot| slot.seq);
         Ok(slots)
@@ -111,7 +116,7 @@ impl Journal {
 
     /// Reads a slot; `None` if its config no longer exists.
     pub async fn slot(&self, config: &str) -> Result<Option<ChangeSlot>, DockerError> {
-        Ok(found(self.store.get(config).await)?.as_ref().and_then(read))
+        Ok(found(self.store.get(config).await)?.and_then(|config| self.read(&config)))
     }
 
     /// Reads a change's record; `None` if there is none that this version can read.
@@ -210,7 +215,7 @@ impl Journal {
         let data = serde_json::json!({ "v": version, "change": change }).to_string();
         let reply = self.store.create(&name, &written, data.as_bytes()).await;
         let stored = found(self.store.get(&name).await)?;
-        match (stored.as_ref().map(read), reply) {
+        match (stored.map(|config| self.read(&config)), reply) {
             // Without a version it is in no list of slots, so that no plan will ever know it.
             (Some(None), _) => Ok(ClaimResult::Blocked(name)),
             (Some(Some(slot)), _) if slot.v == 0 => Ok(ClaimResult::Blocked(name)),
@@ -280,11 +285,6 @@ fn read_record(config: &ConfigObject) -> Result<ChangeRecord, UnreadableRecord> 
     })
 }
 
-fn read(config: &ConfigObject) -> Option<ChangeSlot> {
-    let slot = ChangeSlot::read(&config.id, config.index, config.created, &config.name, &config.labels)?;
-    Some(ChangeSlot { written: config.updated, ..slot })
-}
-
 fn found(reply: Result<ConfigObject, DockerError>) -> Result<Option<ConfigObject>, DockerError> {
     match reply {
         Ok(config) => Ok(Some(config)),
@@ -303,16 +303,16 @@ const TRIES: u32 = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// An owner that writes its slot.
+    /// An owner that keeps writing its slot.
     Alive,
-    /// An owner that gave the change up, whose process has ended, or whose slot did not change for the whole
+    /// An owner that ended the change or gave it up, whose process has ended, or whose slot did not change for the whole
     /// wait.
     Unresponsive,
 }
 
 /// Returns whether it is certain, without a wait, that nobody holds the change.
-pub fn is_given_up(slot: &ChangeSlot) -> bool {
-    slot.labels.owner.is_empty() || identity::is_gone(&slot.labels.home)
+pub fn is_given_up(slot: &ChangeSlot, observer: &Process) -> bool {
+    slot.labels.owner.is_empty() || observer.sees_end_of(&slot.labels.home)
 }
 
 impl Journal {
@@ -323,27 +323,35 @@ impl Journal {
         for (name, change) in jobs {
             let slot = slots.iter().find(|slot| *slot.change == change && !slot.labels.state.is_terminal());
             match slot {
-                Some(slot) if self.liveness(slot).await? == Liveness::Alive => {}
+                Some(slot) if self.liveness(&mut slot.clone()).await? == Liveness::Alive => {}
                 _ => left.push(name),
             }
         }
         Ok(left)
     }
 
-    /// Watches a slot until its owner writes it, or has not written it for long enough.
+    /// Watches a slot until its owner shows that it is alive, or has not written it for long enough; keeps `slot` up to date.
+    ///
+    /// One write proves nothing: an owner that was stopped or killed can have one on its way. It cannot have two, because it
+    /// reads each back before it sends the next.
     ///
     /// # Errors
     /// Fails if the slot cannot be read for a long time.
-    pub(crate) async fn liveness(&self, slot: &ChangeSlot) -> Result<Liveness, DockerError> {
-        if is_given_up(slot) {
-            return Ok(Liveness::Unresponsive);
-        }
+    pub(crate) async fn liveness(&self, slot: &mut ChangeSlot) -> Result<Liveness, DockerError> {
         let clock = self.clock();
-        let (mut still, mut failed) = (SlotIdleTimer::default(), 0);
-        loop {
+        let (mut still, mut failed, mut has_moved) = (SlotIdleTimer::default(), 0, false);
+        while !slot.labels.state.is_terminal() && !is_given_up(slot, self.docker.process()) {
             let asked = clock.boottime();
             match self.slot(&slot.config).await {
-                Ok(Some(now)) if now.index != slot.index => return Ok(Liveness::Alive),
+                Ok(Some(now)) if now.index != slot.index => {
+                    let is_taken = !now.labels.owner.is_empty() && now.labels.owner != slot.labels.owner;
+                    *slot = now;
+                    if has_moved || is_taken {
+                        return Ok(Liveness::Alive);
+                    }
+                    has_moved = true;
+                    continue;
+                }
                 Ok(Some(now)) => {
                     failed = 0;
                     if still.read(now.index, asked, clock.boottime()) {
@@ -360,6 +368,7 @@ impl Journal {
             }
             tokio::time::sleep(LOOK).await;
         }
+        Ok(Liveness::Unresponsive)
     }
 
     /// Reads all entries of the journal, also those that cannot be read.

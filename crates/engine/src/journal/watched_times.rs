@@ -29,7 +29,8 @@ impl Cluster {
     pub async fn watch_on(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         if let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) {
-            off_thread(move || record(&folder, now).map_err(|cause| failed("write", &folder, cause))).await?;
+            let process = self.docker.process().id();
+            off_thread(move || record(&folder, process, now).map_err(|cause| failed("write", &folder, cause))).await?;
         }
         self.unwatched(swarm).await
     }
@@ -38,7 +39,8 @@ impl Cluster {
     pub(crate) async fn end_watch(&self, swarm: &str) -> Result<(), LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) else { return Ok(()) };
-        off_thread(move || record_end(&folder, now).map_err(|cause| failed("write", &folder, cause))).await
+        let process = self.docker.process().id();
+        off_thread(move || record_end(&folder, process, now).map_err(|cause| failed("write", &folder, cause))).await
     }
 
     /// Returns the times at which nobody watched the cluster from this machine; none if there is no folder to know them from.
@@ -79,24 +81,24 @@ fn files(folder: &Path) -> io::Result<Vec<(PathBuf, WatchedTime)>> {
 }
 
 /// Extends the file of this process up to now, or begins one; removes those that ended long ago.
-fn record(folder: &Path, now: Time) -> io::Result<()> {
+fn record(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     private_folder(folder)?;
     let mut own = None;
     for (path, time) in files(folder)? {
-        if is_own(&path, time, now) {
+        if is_own(&path, process, time, now) {
             own = Some(path);
         } else if now.since(time.until) > KEPT {
             // What cannot be removed, such as a folder of somebody else, must not keep this process from recording.
             let _ = std::fs::remove_file(path);
         }
     }
-    let path = own.unwrap_or_else(|| folder.join(format!("{}-{}", now.0, std::process::id())));
+    let path = own.unwrap_or_else(|| folder.join(format!("{}-{process}", now.0)));
     private_file(&path)?.set_modified(system_time(now))
 }
 
 /// Extends the file of this process up to now, and marks it as ended; does nothing without one.
-fn record_end(folder: &Path, now: Time) -> io::Result<()> {
-    let Some((path, _)) = files(folder)?.into_iter().find(|(path, time)| is_own(path, *time, now)) else {
+fn record_end(folder: &Path, process: u32, now: Time) -> io::Result<()> {
+    let Some((path, _)) = files(folder)?.into_iter().find(|(path, time)| is_own(path, process, *time, now)) else {
         return Ok(());
     };
     private_file(&path)?.set_modified(system_time(now))?;
@@ -106,8 +108,8 @@ fn record_end(folder: &Path, now: Time) -> io::Result<()> {
 }
 
 /// Returns whether this process still extends a file.
-fn is_own(path: &Path, time: WatchedTime, now: Time) -> bool {
-    let process = std::process::id().to_string();
+fn is_own(path: &Path, process: u32, time: WatchedTime, now: Time) -> bool {
+    let process = process.to_string();
     let is_of_process = path.to_string_lossy().rsplit_once('-').is_some_and(|(_, name)| name == process);
     is_of_process && now.since(time.until) <= PAUSE
 }
@@ -127,7 +129,7 @@ mod tests {
         assert_eq!(files(&folder).unwrap(), [], "no folder yet");
         let minute = |count: i64| Time(1_795_140_000_000 + count * 60_000);
         for at in [0, 1, 2, 3, 60, 61] {
-            record(&folder, minute(at)).unwrap();
+            record(&folder, 7, minute(at)).unwrap();
         }
         let times = || {
             let mut times: Vec<WatchedTime> = files(&folder).unwrap().into_iter().map(|(_, time)| time).collect();
@@ -136,15 +138,15 @@ mod tests {
         };
         let time = |from, until| WatchedTime { from: minute(from), until: minute(until), is_ended: false };
         assert_eq!(times(), [time(0, 3), time(60, 61)]);
-        record_end(&folder, minute(62)).unwrap();
-        record_end(&folder, minute(63)).unwrap();
-        record(&folder, minute(63)).unwrap();
+        record_end(&folder, 7, minute(62)).unwrap();
+        record_end(&folder, 7, minute(63)).unwrap();
+        record(&folder, 7, minute(63)).unwrap();
         let ended = WatchedTime { is_ended: true, ..time(60, 62) };
         assert_eq!(times(), [time(0, 3), ended, time(63, 63)]);
         // A file of something else is left alone.
         std::fs::write(folder.join("notes"), "").unwrap();
         let month = 31 * 24 * 60;
-        record(&folder, minute(month)).unwrap();
+        record(&folder, 7, minute(month)).unwrap();
         assert_eq!(times(), [time(month, month)], "old ones are removed");
         assert!(folder.join("notes").exists());
     }

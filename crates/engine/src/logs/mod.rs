@@ -75,6 +75,7 @@ pub async fn read_logs(
     let services = join_all(request.services.iter().map(|service| reader.read_service(service)));
     let results = if request.follow {
         tokio::select! {
+            biased;
             results = services => results,
             () = reader.watch_nodes() => Vec::new(),
         }
@@ -192,9 +193,10 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 (true, true) => Duration::from_secs(86_400),
             };
             let (pieces, end) = tokio::select! {
-                batch = next_batch(&mut stream, wait) => batch,
+                biased;
                 // A stream has no more lines of a node that was away; the next one repeats what is lost here.
                 _ = recovered.changed() => return Ok(()),
+                batch = next_batch(&mut stream, wait) => batch,
             };
             has_lines |= !pieces.is_empty();
             let is_fresh = !pieces.is_empty() && pieces.iter().all(|piece| piece.at >= Some(opened));

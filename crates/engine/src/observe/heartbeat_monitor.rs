@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::journal::{Journal, is_given_up};
+use crate::process::Process;
 use pinnace_core::journal::{ChangeSlot, SlotIdleTimer};
 
 /// The interval between two reads of the open slots.
@@ -58,7 +59,7 @@ impl HeartbeatMonitor {
     }
 
     /// Records what was read; returns the slots, each with whether its owner shows no sign of life.
-    pub(super) fn heard(&mut self, reads: Vec<SlotRead>) -> Vec<(ChangeSlot, bool)> {
+    pub(super) fn heard(&mut self, reads: Vec<SlotRead>, observer: &Process) -> Vec<(ChangeSlot, bool)> {
         let mut seen = Vec::new();
         for SlotRead { config, slot, asked, answered } in reads {
             let Some(still) = self.slots.get_mut(&config) else { continue };
@@ -66,7 +67,7 @@ impl HeartbeatMonitor {
                 still.failed();
                 continue;
             };
-            let silent = still.read(slot.index, asked, answered) || is_given_up(&slot);
+            let silent = still.read(slot.index, asked, answered) || is_given_up(&slot, observer);
             self.learn(&slot);
             seen.push((slot, silent));
         }

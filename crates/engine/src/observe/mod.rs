@@ -123,6 +123,7 @@ async fn pause(
 ) -> Result<(), watch::error::RecvError> {
     let ask = attention.borrow().ask;
     tokio::select! {
+        biased;
         () = sleep(wait) => Ok(()),
         asked = attention.wait_for(|now| now.ask != ask) => asked.map(drop),
     }
@@ -160,7 +161,7 @@ pub async fn snapshot(
     seen.push(Observation::Unreadable(ApiList::Services, odd_services));
     match slots {
         Ok(slots) => {
-            let is_left = |slot: &&ChangeSlot| !slot.labels.state.is_terminal() && is_given_up(slot);
+            let is_left = |slot: &&ChangeSlot| !slot.labels.state.is_terminal() && is_given_up(slot, docker.process());
             let left: Vec<ChangeSlot> = slots.iter().filter(is_left).cloned().collect();
             seen.push(Observation::Slots(slots));
             seen.extend(left.into_iter().map(|slot| Observation::Silent(Box::new(slot))));

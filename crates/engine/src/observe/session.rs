@@ -116,7 +116,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
     async fn observe(&mut self, live: &mut bool) -> Result<std::convert::Infallible, SessionEnd> {
         let ping = self.docker.ping().await?;
         // By the engine's clock, so that nothing between the lists and the stream is missed.
-        let since = ping.date.map(|at| at.0 / 1000);
+        let since = ping.date.map(|at| at.millis() / 1000);
         self.launch();
         while self.painted != (true, true) {
             match self.calls.next().await {
@@ -146,26 +146,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         let open_at = self.open.due().filter(|_| !self.flying.contains(&CallKind::Open));
         let next = open_at.map_or(next, |open| next.min(open));
         tokio::select! {
-            event = events.next() => match event {
-                Some(Ok(event)) => {
-                    self.docker.hear(&event);
-                    self.events.push(event);
-                    self.gather.get_or_insert_with(|| Instant::now() + GATHER);
-                }
-                Some(Err(fault)) => return Err(fault.into()),
-                None => return Err(SessionEnd::StreamEnded),
-            },
-            Some(news) = self.calls.next(), if !self.calls.is_empty() => self.hear(news)?,
-            changed = self.attention.changed() => {
-                changed.map_err(|_| SessionEnd::Cancelled)?;
-                self.attend();
-            }
-            Ok(()) = self.contact.health.changed() => {
-                let health = self.contact.health.borrow_and_update().clone();
-                // The nodes say whether the leader lost the others.
-                self.due.whole.extend(health.failed_write.is_some().then_some(CallKind::Nodes));
-                (self.out)(Observation::Calls(health));
-            }
+            // Events come last: a flood of them must not hold up the rest.
+            biased;
             () = sleep_until(next) => {
                 let now = Instant::now();
                 if now >= services_at {
@@ -190,6 +172,26 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                     self.sort_events();
                 }
             }
+            Some(news) = self.calls.next(), if !self.calls.is_empty() => self.hear(news)?,
+            changed = self.attention.changed() => {
+                changed.map_err(|_| SessionEnd::Cancelled)?;
+                self.attend();
+            }
+            Ok(()) = self.contact.health.changed() => {
+                let health = self.contact.health.borrow_and_update().clone();
+                // The nodes say whether the leader lost the others.
+                self.due.whole.extend(health.failed_write.is_some().then_some(CallKind::Nodes));
+                (self.out)(Observation::Calls(health));
+            }
+            event = events.next() => match event {
+                Some(Ok(event)) => {
+                    self.docker.hear(&event);
+                    self.events.push(event);
+                    self.gather.get_or_insert_with(|| Instant::now() + GATHER);
+                }
+                Some(Err(fault)) => return Err(fault.into()),
+                None => return Err(SessionEnd::StreamEnded),
+            },
         }
         Ok(())
     }
@@ -384,7 +386,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 out(Observation::ChangeSlot(slot));
             }
             CallResult::Open(reads) => {
-                for (slot, silent) in self.open.heard(reads) {
+                for (slot, silent) in self.open.heard(reads, self.docker.process()) {
                     let slot = Box::new(slot);
                     out(if silent { Observation::Silent(slot) } else { Observation::ChangeSlot(slot) });
                 }

@@ -15,12 +15,11 @@ use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
-use crate::execute::new_change;
 use crate::fact_lookup::Answer;
-use crate::identity;
 use crate::journal::LocalLogError;
 use crate::lock;
 use crate::observe::{OperatorAttention, observe};
+use crate::process::Process;
 use pinnace_core::id::ServiceId;
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
 use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
@@ -206,11 +205,11 @@ async fn tell_earlier_events(
 /// Appends the external deploys that the local log does not hold yet.
 async fn log_deploys(cluster: &Cluster, records: Vec<ChangeRecord>) -> Result<(), LocalLogError> {
     let Some(log) = records.first().and_then(|record| cluster.local_log(&record.plan.swarm)) else { return Ok(()) };
-    let now = cluster.docker.clock().now();
-    log.extend(move |events| unknown(events, records, now)).await
+    let (now, process) = (cluster.docker.clock().now(), cluster.docker.process().clone());
+    log.extend(move |events| unknown(events, records, &process, now)).await
 }
 
-fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, now: Time) -> Vec<LocalEvent> {
+fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, process: &Process, now: Time) -> Vec<LocalEvent> {
     let mut known: BTreeMap<ServiceId, ExternalDeploy> = BTreeMap::new();
     for seen in sightings(events).into_values().flatten() {
         if known.get(&seen.service_id).is_none_or(|older| older.at <= seen.at) {
@@ -223,8 +222,8 @@ fn unknown(events: &[LocalEvent], records: Vec<ChangeRecord>, now: Time) -> Vec<
         if record.plan.steps.is_empty() {
             return None;
         }
-        record.change = new_change();
-        record.extra.insert("by".to_owned(), identity::operator().into());
+        record.change = process.new_change();
+        record.extra.insert("by".to_owned(), process.operator().into());
         let (change, group) = (record.change.clone(), record.plan.group.clone());
         Some(LocalEvent::new(now, &change, &group, LoggedEventKind::Seen { record: Box::new(record) }))
     });

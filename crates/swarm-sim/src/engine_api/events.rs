@@ -93,6 +93,7 @@ pub(super) fn follow(sim: &Arc<Sim>, call: &EngineCall) -> Result<Response<Body>
                 return;
             }
             tokio::select! {
+                biased;
                 changed = moved.changed() => if changed.is_err() { return },
                 () = send.closed() => return,
             }

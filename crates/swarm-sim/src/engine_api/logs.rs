@@ -159,6 +159,7 @@ pub(super) fn logs(sim: &Arc<Sim>, call: &EngineCall, what: &str) -> Result<Resp
                 return;
             }
             tokio::select! {
+                biased;
                 () = tokio::time::sleep(Duration::from_millis(250)) => {}
                 () = send.closed() => return,
             }

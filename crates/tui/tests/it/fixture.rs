@@ -19,7 +19,7 @@ use pinnace_core::swarm::{
     ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy, UpdateState, UpdateStatus,
 };
 use pinnace_core::swarm::{COMPONENT, DATABASE, DB_NODE, STACK};
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, Time};
 use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 
 /// The time of all tests: 2026-11-20T02:14:07Z.
@@ -42,6 +42,8 @@ pub fn node(name: &str, role: Role) -> Node {
         id: format!("{name}-id").into(),
         hostname: name.to_owned(),
         written: None,
+        clock_offset: ClockOffset::default(),
+        index: 1,
         reachability: (role == Role::Manager).then(|| "reachable".to_owned()),
         role,
         leader: false,
@@ -112,7 +114,7 @@ impl One {
             own_command: true,
             unreadable_log: None,
             update: None,
-            clock_offset: 0,
+            clock_offset: ClockOffset::default(),
             running: Some(replicas),
             desired: Some(replicas),
             completed: Some(0),
@@ -325,6 +327,7 @@ pub fn change(
         config: format!("cfg-{id}"),
         index: 100 + seq,
         created: ago(hours * 3600),
+        clock_offset: ClockOffset::default(),
         written: None,
         seq,
         v: 1,

@@ -38,8 +38,9 @@ fn extension(lab: &Lab, tag: &str, without: &str, with: &[&str]) -> Image {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_extension_image_keeps_its_contract_however_it_is_packed() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     for packed in ["gzip", "zstd", "none"] {
         let image = extension(&lab, &format!("0.2.0-{packed}"), "", &["--compress", packed, "--attestation"]);
         let told = inspect(&lab.program(1), &image.text, &["--contract", "cnpg-extension", "--files"]).exit(0).json();
@@ -59,8 +60,9 @@ fn an_extension_image_keeps_its_contract_however_it_is_packed() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_extension_image_that_breaks_its_contract_says_where() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let broken: &[(&str, &str, &[&str], &str, &str)] = &[
         ("platform", "linux/arm64", &[], "platform", "linux/arm64"),
         ("label", "licenses", &[], "label", "org.opencontainers.image.licenses"),
@@ -110,8 +112,9 @@ const TOLD: [&str; 25] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_index_is_told_by_its_images_and_what_else_it_lists() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let path = format!("it/reg/{}", name("told"));
     let base = lab.push(
         &format!("{path}-os:12"),
@@ -155,8 +158,9 @@ fn an_index_is_told_by_its_images_and_what_else_it_lists() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_cannot_be_inspected_says_why() {
-    let Some(lab) = Lab::get() else { return };
+    let lab = Lab::get();
     let private = Image::push(&format!("{}/it/reg/inspected:1.0.0", lab.auth_registry), "sleep", &[]);
     let (user, password) = login();
     let none = lab.program(1);

@@ -1,7 +1,9 @@
 //! Changes from plan to outcome.
 
 mod automatic_rollback;
+mod clocks;
 mod follow_change;
+mod heartbeats;
 mod jobs;
 mod kills;
 mod marks;

@@ -12,7 +12,7 @@ impl Swarm {
         serde_json::from_str(&body).unwrap()
     }
 
-    async fn availability(&self, node: &str) -> String {
+    pub(super) async fn availability(&self, node: &str) -> String {
         let (_, body) = self.ask("node-1", Method::GET, &format!("/nodes/{node}"), &[]).await;
         let node: Value = serde_json::from_str(&body).unwrap();
         assert_eq!(node["Spec"]["Labels"], json!({ "disk": "ssd" }), "the rest of the spec is kept");
@@ -20,13 +20,13 @@ impl Swarm {
     }
 
     /// Sets the availability of a node, as another client does.
-    fn set_availability(&self, node: &str, to: &str) {
+    pub(super) fn set_availability(&self, node: &str, to: &str) {
         let fault = Fault::Node { name: node.to_owned(), to: to.to_owned() };
         self.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
     }
 }
 
-fn labelled() -> Swarm {
+pub(super) fn labelled() -> Swarm {
     let world = WORLD.replace("manager = true\n", "manager = true\nlabels = { disk = \"ssd\" }\n");
     Swarm::of(&world)
 }
@@ -294,6 +294,7 @@ fn what_a_drain_does_is_what_its_plan_says() {
     };
     let mut compared = Comparison::default();
     for seed in seeds {
+        println!("playing seed {seed}");
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         runtime.block_on(world(seed, &mut compared));
         runtime.shutdown_background();

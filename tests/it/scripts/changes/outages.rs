@@ -243,11 +243,9 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "needs root"]
 async fn a_disk_that_fills_in_the_middle_loses_nothing() {
-    let Some(disk) = SmallDisk::new() else {
-        println!("left out: only root can mount a small disk");
-        return;
-    };
+    let disk = SmallDisk::new().expect("a small disk can be mounted");
     let folder = disk.0.path().to_owned();
     let swarm = Swarm::start();
     let filled = folder.clone();

@@ -41,7 +41,9 @@ pub(crate) fn cluster_at(openers: Vec<EngineAddress>) -> TestContext {
     let mut openers = openers.into_iter();
     let first = Endpoint { name: "sim".to_owned(), host: openers.next().unwrap() };
     let others: Vec<EngineAddress> = openers.collect();
-    let docker = Docker::with_other_managers(first, &others, &http::HeaderMap::new(), false).unwrap();
+    let docker = Docker::with_other_managers(first, &others, &http::HeaderMap::new(), false)
+        .unwrap()
+        .used_by(simulated::process_at_start());
     let state = tempfile::tempdir().unwrap().keep();
     TestContext { cluster: Cluster::new(docker, CredentialStore::default()), state }
 }
@@ -244,7 +246,7 @@ async fn a_change_is_finished_by_the_next_manager_when_the_first_one_dies_after_
     let first = Endpoint { name: "sim".to_owned(), host: wired(&operator) };
     let docker =
         Docker::with_other_managers(first, &[engine(&swarm, "node-2")], &http::HeaderMap::new(), false).unwrap();
-    let cluster = with_registries(docker, &swarm.sim);
+    let cluster = with_registries(docker.used_by(simulated::process(&swarm.sim)), &swarm.sim);
     let given = [("prod".to_owned(), TestContext { cluster, state: operator.home().join("state") })];
     let pins = [format!("a={HUB}/app:2"), format!("b={HUB}/app:2")];
     let args = ["apply", "shop", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0", "--ack", "--json"];

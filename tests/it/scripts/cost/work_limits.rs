@@ -9,7 +9,7 @@ const SIZE: (u16, u16) = (200, 60);
 
 /// Starts a healthy swarm with this number of services, of ten tasks each.
 fn healthy(services: u64) -> Swarm {
-    let world = synthetic_world(WorldSize { services, nodes: 10, tasks: services * 10 }, outside());
+    let world = synthetic_world(WorldSize { services, nodes: 10, tasks: services * 10 }, START);
     Swarm { sim: Sim::start(world, 1.0) }
 }
 

@@ -7,7 +7,7 @@ use pinnace_core::placement_diagnosis::{PendingReason, diagnose};
 use serde_json::json;
 
 use crate::conformance::lay;
-use crate::lab::{self, Lab, Second, limit};
+use crate::lab::{self, SpareLab, limit};
 use crate::scripts::*;
 
 /// Returns a spec for each filter of the scheduler, besides that of the node's availability: number of replicas and
@@ -117,12 +117,12 @@ async fn the_simulator_says_what_is_computed() {
     agree(&cluster, "stuck-", count, "1 node not available for new tasks").await;
 }
 
-/// In a lab of its own: a node that takes no tasks would disturb all other tests.
+/// A node that takes no tasks would disturb all other tests.
 #[tokio::test]
+#[ignore = "needs the spare lab"]
 async fn a_real_engine_says_what_is_computed() {
-    let Some(_) = Lab::get() else { return };
-    let second = Second::up("placement");
-    let lab = &second.lab;
+    let spare = SpareLab::take();
+    let lab = &spare.lab;
     let image = lab.push("placement/app:1", "sleep", &[]);
     let (engine, prefix) = (lab.engine(1), lab::name("stuck"));
     let stuck = stuck();

@@ -211,6 +211,7 @@ async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
     let worlds = random::number("PINNACE_WORLDS").unwrap_or(60);
     let (mut applied, mut refused) = (0, 0);
     for seed in first..first + worlds {
+        println!("playing seed {seed}");
         let mut dice = Dice(seed);
         let policy = format!(
             "Parallelism = {}\nFailureAction = '{}'\nOrder = '{}'\nDelay = {}\n",

@@ -82,7 +82,7 @@ impl Someone {
         let home = if memory.is_dir() { tempfile::tempdir_in(memory) } else { tempfile::tempdir() }.unwrap();
         let wire = Arc::clone(&line);
         let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| wire.connect()));
-        let docker = Docker::new(Endpoint { name: "sim".to_owned(), host }, false).unwrap();
+        let docker = simulated::docker(&line.stage.swarm.sim, host, false);
         let policy = ConnectionPolicy {
             insecure: vec![HUB.to_owned()],
             with_tls: None,
@@ -286,6 +286,7 @@ fn in_parallel(count: u64, violations: impl Fn(u64) -> Vec<String> + Sync) -> Ve
                     if seed >= count || failed.lock().unwrap().len() >= 5 {
                         return;
                     }
+                    println!("playing seed {seed}");
                     let wrong = violations(seed);
                     if !wrong.is_empty() {
                         failed.lock().unwrap().push((seed, wrong));
@@ -333,6 +334,14 @@ fn random_sequences_keep_the_journals_promises() {
     }
     let missing: Vec<_> = cells().into_iter().filter(|cell| !met.contains_key(cell)).collect();
     assert!(missing.is_empty() || count < THOROUGH, "never met: {missing:?}");
+}
+
+#[test]
+fn a_seed_gives_the_same_story_each_time() {
+    for seed in 0..6 {
+        let [first, second] = [(); 2].map(|()| played(&Sequence::of(seed)).story);
+        assert_eq!(first, second, "seed {seed}");
+    }
 }
 
 /// Formats the counts of faults by step as a table.

@@ -1,8 +1,6 @@
 //! Two operators at two managers that start a change of the same group within 5 ms: one
 //! wins, the other learns the owner.
 
-use pinnace_engine::identity::operator;
-
 use super::sequence::Dice;
 use super::*;
 use crate::scripts::keys::Desk;
@@ -11,7 +9,7 @@ const ROUNDS: u64 = 50;
 
 /// Returns true if the output names the owner of the change.
 fn says_whose(text: &str, change: &str) -> bool {
-    text.contains(&operator()) && (text.contains(change) || text.contains("changed the group meanwhile"))
+    text.contains("ops on manager") && (text.contains(change) || text.contains("changed the group meanwhile"))
 }
 
 /// Returns the pin arguments of a round; most of them change no service.

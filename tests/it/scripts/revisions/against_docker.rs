@@ -81,6 +81,7 @@ async fn a_rollback_restores_service_wherever_dockers_does() {
     let worlds = random::number("PINNACE_WORLDS").unwrap_or(40);
     let (mut restored, mut only_by_us, mut failures) = (0, 0, Vec::new());
     for seed in first..first + worlds {
+        println!("playing seed {seed}");
         let (swarm, replicas, _) = played(seed).await;
         docker_rollback(&swarm, "web");
         pass(120).await;

@@ -12,7 +12,7 @@ use swarm_sim::{Fault, PlannedFault, ServiceUpdate, World, plan_fault, reference
 use super::keys::Desk;
 use super::*;
 use crate::changes::rollback::is_spliced;
-use crate::rollouts::rows::{ROWS, Row};
+use crate::rollouts::rows::{ROWS, Row, errors};
 
 /// Returns a scenario with three managers and a registry with `app:1`, `app:2` and an
 /// `app:new` of the given behaviour.
@@ -116,7 +116,8 @@ async fn until_runs(swarm: &Swarm, service: &str, image: &str, count: usize) -> 
     panic!("{service} has not {count} tasks of {image} in 60 s: {:?}", swarm.tasks(&[service]).await);
 }
 
-async fn row(row: &Row) {
+/// Plays a row, in which the nodes break off so many starts.
+async fn row(row: &Row, broken_starts: u32) {
     let spec = toml::to_string(&json!({ "spec": row.spec() })).unwrap();
     // The members go into the service's table.
     let spec = spec.replace("[spec", "[service.spec").replace("[service.spec]\n", "");
@@ -130,6 +131,7 @@ async fn row(row: &Row) {
     let operator = swarm.behind(
         "node-1",
         once(When::Before, "row", move || {
+            other.sim.with(|world| world.interrupted_starts = broken_starts);
             if gone {
                 other.sim.with(|world| remove(world, &format!("{HUB}/app:new")));
             }
@@ -139,7 +141,8 @@ async fn row(row: &Row) {
     let said = operator.run(&["apply", "row", "--pin", &pin, "--ack", "--settle", &settle, "--json"]).await;
     let said = said.exit(i32::from(row.outcome != "done"));
     assert!(said.took < Duration::from_secs(row.within), "{}: {:?}", row.name, said.took);
-    row.judge(&said.json());
+    let (_, tasks) = swarm.ask("node-2", Method::GET, "/tasks", &[]).await;
+    row.judge(&said.json(), &errors(&serde_json::from_str::<Vec<Value>>(&tasks).unwrap()));
     assert_eq!(landed(&operator), row.updates, "{}", row.name);
     all_spliced(&operator);
     if row.outcome == "done" {
@@ -158,7 +161,15 @@ async fn row(row: &Row) {
 #[tokio::test(start_paused = true)]
 async fn every_row() {
     for one in ROWS {
-        row(one).await;
+        row(one, 0).await;
+    }
+}
+
+/// A busy engine does that now and then, so the rows have to hold on the lab all the same.
+#[tokio::test(start_paused = true)]
+async fn every_row_when_the_engine_breaks_off_a_start() {
+    for one in ROWS {
+        row(one, 1).await;
     }
 }
 

@@ -4,9 +4,7 @@ use pinnace_core::admission::{Admitted, Consent, Freshness, Guard, Request, admi
 use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::plan::{Plan, PlanDraft};
 use pinnace_core::settings::{Settings, WriteProtection};
-use pinnace_engine::execute::{
-    ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute, new_change,
-};
+use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute};
 use pinnace_tui::action::Action;
 use tokio::sync::mpsc;
 
@@ -213,7 +211,8 @@ pub(crate) fn admitted(request: Request<'_>) -> Admitted {
 pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOutcome, StartRefusal> {
     let (cluster, draft) = (&operator.given.cluster, &PlanDraft { plan, wants: [].into() });
     let admitted = admitted(Request::Apply { draft, freshness: &Freshness::UpToDate });
-    let start = ExecutionStart::prepare(cluster, admitted, new_change(), |_| false).await.unwrap();
+    let start =
+        ExecutionStart::prepare(cluster, admitted, cluster.docker.process().new_change(), |_| false).await.unwrap();
     let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
     let options = ExecuteOptions {
         probe_image: String::new(),

@@ -23,7 +23,7 @@ use crate::image::Digest;
 use crate::journal::Direction;
 use crate::sanitize::clean;
 use crate::swarm::{Node, RollbackOrigin, Service, UntouchedHash};
-use crate::time::Time;
+use crate::time::{SwarmTime, Time};
 
 /// Keys that a newer version wrote and this version does not know; they are kept.
 pub type UnknownKeys = Map<String, Value>;
@@ -163,10 +163,18 @@ impl<'a> EditedObject<'a> {
     }
 
     /// Returns the time at which the managers last wrote it, by their clock.
-    pub(crate) fn written(self) -> Option<Time> {
+    pub(crate) fn written(self) -> Option<SwarmTime> {
         match self {
-            Self::Service(service) => service.updated,
-            Self::Node(node) => node.written,
+            Self::Service(service) => service.updated.map(|at| service.clock_offset.to_swarm(at)),
+            Self::Node(node) => node.written.map(|at| node.clock_offset.to_swarm(at)),
+        }
+    }
+
+    /// Returns its version index.
+    pub(crate) fn index(self) -> u64 {
+        match self {
+            Self::Service(service) => service.index,
+            Self::Node(node) => node.index,
         }
     }
 

@@ -200,7 +200,7 @@ mod tests {
         spec["Name"] = json!(capture.case);
         let body = json!({ "ID": capture.case, "Spec": spec }).to_string();
         let raw: &RawValue = from_str(&body).unwrap();
-        json_decoder::service(raw).unwrap()
+        json_decoder::service(raw, json_decoder::ClockOffset::default()).unwrap()
     }
 
     fn tasks(capture: &PendingCapture, service: &Service, nodes: &[Node]) -> Vec<Task> {
@@ -231,7 +231,7 @@ mod tests {
         let mut compared = 0;
         for one in captures.iter().filter(|one| !one.pending.is_empty()) {
             let nodes = listed.iter().map(|raw| {
-                let mut node = json_decoder::node(raw).unwrap();
+                let mut node = json_decoder::node(raw, json_decoder::ClockOffset::default()).unwrap();
                 if one.paused.contains(&node.hostname) {
                     node.availability = Availability::Pause;
                 }

@@ -15,7 +15,7 @@ use crate::docker::spec_fields;
 use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash};
-use pinnace_core::time::Time;
+use pinnace_core::time::{ClockOffset, SwarmTime};
 
 /// Deserializes an optional member: null and a value of another type give `None`.
 fn maybe<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
@@ -46,8 +46,8 @@ impl<'a> LenientMember<'a> {
         }
     }
 
-    fn time(self) -> Option<Time> {
-        Time::parse(&self.text())
+    fn time(self) -> Option<SwarmTime> {
+        SwarmTime::parse(&self.text())
     }
 }
 
@@ -111,6 +111,7 @@ struct ContainerSpec {
 pub(in crate::docker) struct TaskDecoder<'a> {
     /// True if the untouched part of the templates is hashed too.
     with_rest: bool,
+    offset: ClockOffset,
     /// The templates by their text.
     templates: HashMap<&'a str, TaskTemplate>,
     /// The messages and errors by their JSON.
@@ -151,9 +152,10 @@ impl TaskTemplate {
 
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
-    pub(in crate::docker) fn new(with_rest: bool) -> Self {
+    pub(in crate::docker) fn new(with_rest: bool, offset: ClockOffset) -> Self {
         Self {
             with_rest,
+            offset,
             templates: HashMap::new(),
             texts: HashMap::new(),
             services: HashMap::new(),
@@ -190,9 +192,10 @@ impl<'a> TaskDecoder<'a> {
             exit_code: container
                 .filter(|it| state.is_over() && !it.id.text().is_empty())
                 .and_then(|it| it.exit_code.read()),
-            since: entered(&state, status.timestamp.time(), created, body.updated_at.time()),
+            since: entered(&state, status.timestamp.time(), created, body.updated_at.time())
+                .map(|at| self.offset.to_local(at)),
             state,
-            created,
+            created: created.map(|at| self.offset.to_local(at)),
         })
     }
 
@@ -214,10 +217,11 @@ mod tests {
             RawValue::from_string(format!(r#"{{"ID":"{id}","ServiceID":"s","Spec":{spec}}}"#)).unwrap()
         };
         let tasks = [task("1", "web:1"), task("2", "web:2"), task("3", "web:1"), task("4", "web:1")];
-        let mut decoder = TaskDecoder::new(true);
+        let mut decoder = TaskDecoder::new(true, ClockOffset::default());
         let read: Vec<Task> = tasks.iter().filter_map(|task| decoder.read(task)).collect();
         assert_eq!(decoder.templates.len(), 2);
-        let alone: Vec<Task> = tasks.iter().filter_map(|task| TaskDecoder::new(true).read(task)).collect();
+        let alone: Vec<Task> =
+            tasks.iter().filter_map(|task| TaskDecoder::new(true, ClockOffset::default()).read(task)).collect();
         assert_eq!(read, alone);
         assert_eq!(
             read.iter().map(|task| task.image.as_str()).collect::<Vec<_>>(),

@@ -46,7 +46,7 @@ fn instructions(services: usize, are_failing: bool) -> u64 {
     let counted = Command::new("valgrind")
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*::counted_keys"])
         .arg(std::env::current_exe().unwrap())
-        .arg("key_cost::")
+        .args(["--ignored", "key_cost::"])
         .env(WORLD, format!("{services} {are_failing}"))
         .output()
         .unwrap();
@@ -56,14 +56,11 @@ fn instructions(services: usize, are_failing: bool) -> u64 {
 }
 
 #[test]
+#[ignore = "needs valgrind"]
 fn ten_times_the_services_make_a_key_at_most_a_tenth_dearer() {
     if let Ok(world) = std::env::var(WORLD) {
         let (services, failing) = world.split_once(' ').unwrap();
         return press_keys_in(services.parse().unwrap(), failing.parse().unwrap());
-    }
-    if Command::new("valgrind").arg("--version").output().is_err() {
-        assert!(std::env::var_os("PINNACE_LAB_REQUIRED").is_none(), "valgrind is missing");
-        return println!("left out: valgrind is missing");
     }
     for (failing, what) in [(false, "healthy"), (true, "failing")] {
         // Both have more groups than the screen has lines.

@@ -374,6 +374,7 @@ mod tests {
             index: 1,
             created: None,
             written: None,
+            clock_offset: crate::time::ClockOffset::default(),
             seq,
             v: plan.v,
             change: change.clone().into(),

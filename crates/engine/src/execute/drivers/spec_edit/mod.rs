@@ -391,6 +391,7 @@ async fn post(
     }
     run.trouble("the manager has not answered the update yet; waiting for it");
     let posted = tokio::select! {
+        biased;
         posted = &mut posting => posted,
         why = run.why_writes_hang() => {
             run.trouble(&why);

@@ -1,13 +1,86 @@
-//! The identity of this process and of its operator, as the journal names them.
+//! What tells one run of the program from another: its clock, its name in the journal, its operator and the ids that it makes.
 
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use pinnace_core::id::ChangeId;
+use sha2::{Digest as _, Sha256};
+use uuid::Uuid;
+
+use crate::clock::Clock;
 
 /// The number of parent processes that are searched for the SSH connection.
 const ABOVE: usize = 16;
 
-/// Returns the identity of this process: `host boot-id pid`.
-pub fn process() -> String {
-    format!("{} {} {}", host(), boot_id(), std::process::id())
+/// One run of the program.
+#[derive(Clone, Debug)]
+pub struct Process {
+    clock: Clock,
+    /// `None` for the process of the operating system.
+    simulated: Option<Arc<Simulated>>,
+}
+
+#[derive(Debug)]
+struct Simulated {
+    number: u32,
+    ids_made: AtomicU32,
+}
+
+impl Process {
+    pub fn real(clock: Clock) -> Self {
+        Self { clock, simulated: None }
+    }
+
+    /// Makes a process that takes nothing from the machine: the same number and clock give the same names and ids. Each runs
+    /// on a host of its own, so that none sees that another has ended.
+    pub fn simulated(clock: Clock, number: u32) -> Self {
+        Self { clock, simulated: Some(Arc::new(Simulated { number, ids_made: AtomicU32::new(0) })) }
+    }
+
+    pub fn clock(&self) -> Clock {
+        self.clock
+    }
+
+    pub(crate) fn id(&self) -> u32 {
+        self.simulated.as_ref().map_or_else(std::process::id, |simulated| simulated.number)
+    }
+
+    /// Returns its name in the journal: `host boot-id pid`.
+    pub(crate) fn identity(&self) -> String {
+        match &self.simulated {
+            Some(_) => format!("host-{0} simulated {0}", self.id()),
+            None => format!("{} {} {}", host(), boot_id(), self.id()),
+        }
+    }
+
+    /// Returns whether the process with this [`Self::identity`] has certainly ended.
+    pub(crate) fn sees_end_of(&self, identity: &str) -> bool {
+        self.simulated.is_none() && is_gone(identity)
+    }
+
+    /// Describes its operator for the journal.
+    pub fn operator(&self) -> String {
+        if self.simulated.is_some() { "ops on manager".to_owned() } else { operator() }
+    }
+
+    /// Creates the id of a new change: a `UUIDv7`, so that ids sort by age.
+    pub fn new_change(&self) -> ChangeId {
+        self.new_uuid().to_string().into()
+    }
+
+    /// Creates a random name for the owner of a slot.
+    pub(crate) fn new_owner(&self) -> String {
+        self.new_uuid().simple().to_string()[16..].to_owned()
+    }
+
+    pub(crate) fn new_uuid(&self) -> Uuid {
+        let Some(simulated) = &self.simulated else { return Uuid::now_v7() };
+        let nth = simulated.ids_made.fetch_add(1, Ordering::Relaxed);
+        let hash = Sha256::digest(format!("{} {nth}", simulated.number));
+        let millis = u64::try_from(self.clock.now().0).unwrap_or(0);
+        uuid::Builder::from_unix_timestamp_millis(millis, &std::array::from_fn(|at| hash[at])).into_uuid()
+    }
 }
 
 /// Returns whether the process of an identity has certainly ended: it ran on this host, since this boot, and
@@ -15,7 +88,7 @@ pub fn process() -> String {
 ///
 /// A process of another pid namespace on the same machine would look ended, so the namespace is part of the
 /// boot id's text.
-pub fn is_gone(identity: &str) -> bool {
+fn is_gone(identity: &str) -> bool {
     let mut parts = identity.split(' ');
     let (Some(host_name), Some(boot), Some(pid)) = (parts.next(), parts.next(), parts.next()) else { return false };
     if host_name != host() || boot != boot_id() {
@@ -38,8 +111,8 @@ fn boot_id() -> String {
     format!("{}/{}", boot.trim(), space.trim_start_matches("pid:"))
 }
 
-/// Describes the operator for the journal: user, the user behind `sudo`, the SSH connection's origin, the host.
-pub fn operator() -> String {
+/// Names the user, the user behind `sudo`, the SSH connection's origin, and the host.
+fn operator() -> String {
     let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let uid = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();

@@ -1,0 +1,59 @@
+//! Operators whose clocks differ from that of the managers. All other scripts have one clock.
+
+use crate::scripts::rollouts::meddle;
+use crate::scripts::*;
+
+/// Seconds by which an operator's clock is ahead: too few to be noticed, enough for it, and hours.
+const AHEAD: [i64; 7] = [0, 3, -3, 20, -20, 7200, -7200];
+
+fn with_clock(mut operator: Operator, seconds: i64) -> Operator {
+    let sim = &operator.wire.swarm.sim;
+    let docker = operator.given.cluster.docker.clone().used_by(simulated::process_ahead(sim, seconds));
+    operator.given.cluster = with_registries(docker, sim);
+    operator
+}
+
+/// Returns an operator whose program is killed before it writes these states of the steps.
+fn killed_before(swarm: &Swarm, states: &'static str) -> Operator {
+    swarm.behind("node-1", move |call, when| {
+        let is_due = when == When::Before && call.what().starts_with(&format!("slot running {states}"));
+        if is_due { Act::Kill } else { Act::Pass }
+    })
+}
+
+/// Returns what `resume` says of a group's newest change.
+async fn offer(operator: &Operator, group: &str) -> String {
+    let history = operator.run(&["history", group, "--json"]).await.json();
+    operator.run(&["resume", history["changes"][0]["id"].as_str().unwrap()]).await.exit(3).out
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reversed_drain_is_named_whatever_the_clocks_say() {
+    for seconds in AHEAD {
+        let swarm = super::nodes::labelled();
+        let first = with_clock(killed_before(&swarm, "dddp"), -seconds);
+        assert_eq!(first.run(&["node", "drain", "node-3", "node-2", "--ack", "--settle", "0"]).await.code, None);
+        let drained = if swarm.availability("node-3").await == "drain" { "node-3" } else { "node-2" };
+        let second = with_clock(swarm.at("node-1"), seconds);
+        assert!(!offer(&second, "swarm/nodes").await.contains("reversed"), "{seconds} s ahead");
+        swarm.set_availability(drained, "active");
+        let said = offer(&second, "swarm/nodes").await;
+        assert!(said.contains("is no longer at drain: its update was reversed"), "{seconds} s ahead: {said}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reversed_update_is_named_whatever_the_clocks_say() {
+    for seconds in AHEAD {
+        let swarm = Swarm::start();
+        let before: Value = serde_json::from_str(&swarm.spec("shop_a").await).unwrap();
+        let pins = ["a", "b"].map(|member| format!("--pin={member}={HUB}/app:2"));
+        let first = with_clock(killed_before(&swarm, "dp"), -seconds);
+        assert_eq!(first.run(&["apply", "shop", &pins[0], &pins[1], "--settle", "0"]).await.code, None);
+        let second = with_clock(swarm.at("node-1"), seconds);
+        assert!(!offer(&second, "shop").await.contains("reversed"), "{seconds} s ahead");
+        meddle(&swarm, "shop_a", |spec| *spec = before);
+        let said = offer(&second, "shop").await;
+        assert!(said.contains("again: its update was reversed"), "{seconds} s ahead: {said}");
+    }
+}
