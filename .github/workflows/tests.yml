@@ -1,0 +1,35 @@
+# The default parts of `tests/run` that need no lab. The lab needs root on Debian; `nightly` runs it.
+name: tests
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+
+permissions:
+  contents: read
+
+env:
+  RUSTUP_TOOLCHAIN: "1.95.0"
+  CI: "true"
+
+jobs:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [checks, simulated]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install --profile minimal --component clippy,rustfmt "$RUSTUP_TOOLCHAIN"
+      - name: Install the linters of scripts
+        if: matrix.part == 'checks'
+        run: pipx install ruff==0.16.9 && pipx install mypy==2.3.0
+      - run: ./tests/run ${{ matrix.part }}
