@@ -230,6 +230,8 @@ async fn global_update(target: Target) {
     target.until_runs(&id, "v1", 3).await;
     target.post_image(&id, "v2").await;
     target.follow(&id, &["completed"]).await;
+    // For a global service the engine can report `completed` before the new tasks run (seen on 28.5).
+    target.until_runs(&id, "v2", 3).await;
     target.end(&id).await;
     let slots = target.tasks(&id).await.iter().filter(|task| task.get("Slot").is_some()).count();
     target.note(format!("tasks with a slot: {slots}"));

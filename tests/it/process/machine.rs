@@ -25,7 +25,7 @@ behaviour = "exit:1"
 [[service]]
 image = "REGISTRY/app:1"
 pinned = true
-spec.UpdateConfig = { Parallelism = 0, Monitor = 200_000_000 }
+spec.UpdateConfig = { Parallelism = 1, FailureAction = "pause", Monitor = 200_000_000 }
 each = [
     { name = "shop_a", stack = "shop", replicas = 3 },
     { name = "shop_b", stack = "shop", replicas = 3 },

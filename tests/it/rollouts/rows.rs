@@ -98,11 +98,11 @@ pub const ROWS: &[Row] = &[
     },
     Row {
         name: "crash after the monitor time",
-        // Long enough to be seen running, also if the engine pauses the rollout first, after a start that it broke off.
-        image: "exit-after:10:1",
+        // If the engine breaks off a start and pauses, pinnace continues the rollout 10 s after the monitor time.
+        image: "exit-after:16:1",
         over: r#"{"UpdateConfig":{"Monitor":500000000}}"#,
         replicas: 1,
-        settle: 20,
+        settle: 25,
         says: &["non-zero exit (1)", "it was running before"],
         ..BAD
     },
