@@ -174,6 +174,13 @@ storage_driver() {
     fi
     cat "$LAB/storage-driver"
 }
+# make_folder: in memory, where the machine has 12 GB or more. Managers and containerd sync each write, and would wait for the disk.
+make_folder() {
+    [ ! -d "$LAB" ] || return 0
+    mkdir -p "$LAB" || return
+    [ "$(awk '$1 == "MemTotal:" { print $2 }' /proc/meminfo)" -lt 12000000 ] ||
+        mount -t tmpfs -o mode=755 --make-shared pinnace-lab "$LAB"
+}
 # share_mounts: the engines of another release have mount namespaces of their own, and share with each other and with the
 # machine what is mounted below the lab's folder: the file systems of containers outlive a daemon.
 share_mounts() {
@@ -227,8 +234,9 @@ in_node() {
     shift 3
     root=$(cat "$LAB/engine-root" 2>/dev/null)
     [ -z "$root" ] || unshare+=(--mount --propagation unchanged)
+    # Six daemons share the cores, so each is told not to spin on all of them, and to collect its garbage less often.
     # shellcheck disable=SC2016  # expanded by the inner shell
-    detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
+    GOMAXPROCS=1 GOGC=400 detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
         hostname "$1" && echo $$ >"$2" || exit
         if [ -n "$3" ]; then
             for place in / /usr; do ! mountpoint -q "$place" || mount --make-private "$place" || exit; done
@@ -255,6 +263,8 @@ node_start() {
     mkdir -p "$d/data" "$d/exec" "$d/containerd"
     # Without this the engines would share a key in /etc/docker, and with it their engine id, and leave it behind.
     printf '{"deprecated-key-path": "%s"}\n' "$d/key.json" >"$d/daemon.json"
+    # runc would compile the default filter anew for each container and each health check. The lab runs only its own images.
+    echo '{"defaultAction": "SCMP_ACT_ALLOW"}' >"$d/seccomp.json"
     cat >"$d/containerd.toml" <<TOML
 version = 2
 root = "$d/containerd/root"
@@ -270,7 +280,7 @@ TOML
         --host "unix://$d/docker.sock" --pidfile "$d/dockerd.pid" --containerd "$d/containerd.sock" \
         --data-root "$d/data" --exec-root "$d/exec" $(image_store "$n") $(network_host "$n") \
         --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$CGROUP" --shutdown-timeout 5 \
-        --node-generic-resource widget=8 \
+        --node-generic-resource widget=8 --seccomp-profile "$d/seccomp.json" \
         --insecure-registry "$REGISTRY" --insecure-registry "$AUTH_REGISTRY"
 }
 
