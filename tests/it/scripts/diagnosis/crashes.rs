@@ -37,3 +37,22 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
     assert_eq!(said.code, Some(0), "{said:?}");
     assert_eq!(crashes("loops").await, Value::Null, "the present image did not crash");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_crowded_list_keeps_the_exit_code() {
+    let mut world = WORLD.to_owned();
+    world.extend((0..30).map(|number| {
+        format!(
+            "\n[[service]]\nname = 'crowd-{number}'\nimage = '{HUB}/app:loops'\n\
+             spec.TaskTemplate.RestartPolicy = {{ Condition = 'any', Delay = 500000000 }}\n"
+        )
+    }));
+    let swarm = Swarm::of(&world);
+    let mut desk = Desk::open(&swarm.at("node-1"), (80, 24));
+    let rows = |text: &str| -> Vec<String> {
+        text.lines().filter(|line| line.contains("crowd-") && line.contains("crashes in")).map(str::to_owned).collect()
+    };
+    desk.wait("crashes in the rows themselves", 60, |text| rows(text).len() >= 10).await;
+    let text = desk.text();
+    assert!(rows(&text).iter().all(|row| row.contains("exit 1")), "{text}");
+}

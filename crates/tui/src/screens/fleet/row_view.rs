@@ -308,13 +308,19 @@ fn tasks_role(row: &ServiceRow) -> StyleRole {
     if row.running < row.desired && row.state.is_trouble() { symbols::state_role(row.state) } else { StyleRole::Text }
 }
 
+/// Returns the brief text of a problem if the long one would be cut, because that ends with the exit code.
+fn problem_text(problem: &ServiceProblem, room: usize) -> &str {
+    if problem.brief.is_empty() || width(&problem.text) <= room { &problem.text } else { &problem.brief }
+}
+
 /// Writes the image with its badges; for a row that has a problem and no detail line, the problem instead.
 fn image_and_marks(pen: &mut LineBuilder<'_>, row: &ServiceRow, cells: usize, by_tag_shows: bool) {
     if let (0, Some(wrong)) = (row.lines, &row.wrong) {
         let role = if wrong.waits { StyleRole::Waiting } else { StyleRole::Failing };
         let pause = if row.marks.contains(&Badge::Paused) { Badge::Paused.label() } else { "" };
         let gap = if pause.is_empty() { 0 } else { 2 };
-        pen.column(role, &wrong.text, cells.saturating_sub(width(pause) + gap)).gap(gap).put(StyleRole::Waiting, pause);
+        let room = cells.saturating_sub(width(pause) + gap);
+        pen.column(role, problem_text(wrong, room), room).gap(gap).put(StyleRole::Waiting, pause);
         return;
     }
     if let (0, Some(trouble)) = (row.lines, row.membership.as_ref().and_then(|member| member.trouble.as_ref())) {
@@ -461,8 +467,7 @@ fn problem_parts(
     };
     let age = wrong.at.filter(|_| aged).map(|at| ago_words(model, Some(at))).unwrap_or_default();
     let room = room.saturating_sub(width(&age));
-    let is_cut = width(lead) + width(&wrong.text) > room;
-    let text = if is_cut && !wrong.brief.is_empty() { &wrong.brief } else { &wrong.text };
+    let text = problem_text(wrong, room.saturating_sub(width(lead)));
     let text = end(&format!("{lead}{text}"), room);
     let left = room.saturating_sub(width(&text));
     let mut parts = vec![(role, text)];
