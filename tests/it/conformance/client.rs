@@ -77,7 +77,10 @@ impl Target {
                 let recipe = Recipe { salt: own.clone(), ..Recipe::default() };
                 world.registries.get_mut(&self.private.host).unwrap().push("conf/private", &own, &recipe);
             }),
-            Way::Real(_) => setup::push(&[&text, "--label", &format!("tag={own}")]),
+            Way::Real(_) => {
+                let login = format!("{}:{}", self.private.user, self.private.password);
+                setup::push(&[&text, "--label", &format!("tag={own}"), "--auth", &login]);
+            }
         }
         self.call_it(&own, tag);
         text
@@ -232,12 +235,12 @@ impl Target {
         self.note(format!("post {tag}: {}", reply.line()));
     }
 
-    /// Waits until a condition holds for a service and its tasks.
-    pub async fn until(&self, what: &str, id: &str, holds: impl Fn(&Value, &[Value]) -> bool) {
-        for _ in 0..600 {
-            let (service, tasks) = (self.service(id).await, self.tasks(id).await);
-            if holds(&service, &tasks) {
-                return;
+    /// Waits until a condition holds for the tasks of a service, and returns them.
+    pub async fn until(&self, what: &str, id: &str, holds: impl Fn(&[Value]) -> bool) -> Vec<Value> {
+        for _ in 0..1200 {
+            let tasks = self.tasks(id).await;
+            if holds(&tasks) {
+                return tasks;
             }
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
@@ -247,7 +250,7 @@ impl Target {
     /// Waits until exactly this many tasks should run, and all of them run with the tag.
     pub async fn until_runs(&self, id: &str, tag: &str, many: usize) {
         let image = self.image(tag);
-        self.until(&format!("{many} of {tag} run"), id, |_, tasks| {
+        self.until(&format!("{many} of {tag} run"), id, |tasks| {
             let wanted: Vec<_> = tasks.iter().filter(|task| task["DesiredState"] == "running").collect();
             wanted.len() == many
                 && wanted.iter().all(|task| task["Status"]["State"] == "running" && image_of(task).starts_with(&image))
@@ -275,7 +278,8 @@ impl Target {
             if ends.contains(&last.as_str()) {
                 return;
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            // The first state can be over as soon as a node rejects a task. Later ones last for a monitor time.
+            tokio::time::sleep(Duration::from_millis(if last.is_empty() { 20 } else { 150 })).await;
         }
         panic!("never {ends:?}\n{}", self.seen());
     }
@@ -286,7 +290,12 @@ impl Target {
         let image = |pointer: &str| service.pointer(pointer).and_then(Value::as_str).unwrap_or("absent").to_owned();
         self.note(format!("spec: {}", image("/Spec/TaskTemplate/ContainerSpec/Image")));
         self.note(format!("previous: {}", image("/PreviousSpec/TaskTemplate/ContainerSpec/Image")));
-        for line in ends_of(&self.tasks(id).await) {
+        let crashing = ["crash", "late", "later"].map(|tag| self.image(tag));
+        let will_end = |task: &Value| {
+            task["Status"]["State"] == "running"
+                && (task["DesiredState"] != "running" || crashing.contains(&image_of(task)))
+        };
+        for line in ends_of(&self.until("no task is about to end", id, |tasks| !tasks.iter().any(will_end)).await) {
             self.note(line);
         }
     }

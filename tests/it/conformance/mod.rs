@@ -131,11 +131,13 @@ async fn play(lab: std::sync::Arc<setup::LabTarget>, name: &'static str, script:
     compare(&lab.engine, name, &seen)
 }
 
+/// Other tests make the engine write its nodes, for example by using an overlay network. After each such write it rejects the tasks
+/// that miss their service's new constraints, and replaces those of a global service without regard to its rollout.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs the lab"]
+#[ignore = "needs the spare lab"]
 async fn the_lab_conforms() {
-    let lab = setup::LabTarget::find();
-    let lab = std::sync::Arc::new(lab);
+    let spare = crate::lab::SpareLab::take();
+    let lab = std::sync::Arc::new(setup::LabTarget::of(spare.lab.clone()));
     let chosen = scenarios().into_iter().filter(|(name, _)| chosen(name));
     let played = stream::iter(chosen).map(|(name, script)| play(lab.clone(), name, script));
     // Several scripts run at once, because most of the time is spent waiting for the engine.

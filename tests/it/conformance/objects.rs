@@ -195,9 +195,7 @@ async fn credentials(target: Target) {
     let mut spec = target.spec(&target.name("s"), "v1", 1, json!({ "UpdateConfig": policy }));
     spec["TaskTemplate"]["ContainerSpec"]["Image"] = Value::from(one.as_str());
     let id = target.create(&spec).await;
-    target
-        .until("it is rejected", &id, |_, tasks| tasks.iter().any(|task| task["Status"]["State"] == "rejected"))
-        .await;
+    target.until("it is rejected", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "rejected")).await;
     target.note(super::client::ends_of(&target.tasks(&id).await).join("; "));
     let step = async |what: &str, image: &str, query: &str, header: Option<&str>, end: &str| {
         let reply = target.post_with(&id, image, query, header).await;

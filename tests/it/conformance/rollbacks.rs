@@ -59,7 +59,7 @@ async fn no_status(target: Target) {
     look("one more", reply).await;
     let reply = target.post(&id, "", |spec| spec["Mode"] = json!({ "Replicated": { "Replicas": 0 } })).await;
     target.note(format!("none: {}", reply.line()));
-    target.until("no tasks", &id, |_, tasks| tasks.is_empty()).await;
+    target.until("no tasks", &id, |tasks| tasks.is_empty()).await;
     target.post_image(&id, "v2").await;
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     target.note(format!("UpdateStatus: {}", target.service(&id).await["UpdateStatus"]));
@@ -79,7 +79,7 @@ async fn label_on_paused(target: Target) {
     target.note(format!("label: {}", reply.line()));
     target.follow(&id, &["updating"]).await;
     target.follow(&id, &["paused"]).await;
-    target.until("another one is gone", &id, |_, tasks| old(tasks) < before).await;
+    target.until("another one is gone", &id, |tasks| old(tasks) < before).await;
     let service = target.service(&id).await;
     let previous =
         service["PreviousSpec"]["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap_or("absent").to_owned();
@@ -94,7 +94,7 @@ async fn label_mid_rollout(target: Target) {
     target.follow(&id, &["updating"]).await;
     let image = target.image("late");
     target
-        .until("the first new task runs", &id, |_, tasks| {
+        .until("the first new task runs", &id, |tasks| {
             tasks.iter().any(|task| super::client::image_of(task) == image && task["Status"]["State"] == "running")
         })
         .await;
@@ -128,7 +128,7 @@ async fn fix_forward(target: Target) {
 /// Rolls back to an image that fails: the rollback is paused.
 async fn rollback_paused(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "nosuch", 1, policies("pause", 2))).await;
-    target.until("it fails", &id, |_, tasks| tasks.iter().any(|task| task["Status"]["State"] == "rejected")).await;
+    target.until("it fails", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "rejected")).await;
     target.post_image(&id, "v1").await;
     target.follow(&id, &["completed"]).await;
     previous(&target, &id, |_| ()).await;

@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 use super::client::Target;
 
 const SECOND: u64 = 1_000_000_000;
+/// The monitor time, in seconds, of a rollout that has to fail: the engine ignores a crash that a busy node reports later.
+const PATIENT: u64 = 60;
 
 /// Returns an update policy, `more` merged over it.
 fn policy(action: &str, monitor: u64, more: Value) -> Value {
@@ -32,7 +34,7 @@ async fn start_first(target: Target) {
     let id = rollout(&target, "v2", 2, policy("pause", 1, json!({ "Order": "start-first" })), &["completed"]).await;
     target.until_runs(&id, "v2", 2).await;
     target
-        .until("the old have stopped", &id, |_, tasks| {
+        .until("the old have stopped", &id, |tasks| {
             tasks.iter().filter(|task| task["Status"]["State"] == "shutdown").count() == 2
         })
         .await;
@@ -55,9 +57,9 @@ async fn delay(target: Target) {
 /// Pauses a failed rollout: one slot failed after it ran, the next one was already
 /// stopped. Both slots keep restarting.
 async fn fails_pause(target: Target) {
-    let id = rollout(&target, "late", 3, policy("pause", 5, json!({})), &["paused"]).await;
+    let id = rollout(&target, "late", 3, policy("pause", PATIENT, json!({})), &["paused"]).await;
     target
-        .until("another restart", &id, |_, tasks| {
+        .until("another restart", &id, |tasks| {
             tasks.iter().filter(|task| task["Status"]["State"] == "failed").count() >= 2
         })
         .await;
@@ -73,7 +75,7 @@ async fn fails_continue(target: Target) {
 /// Rolls back a failed update. The restart and the rollback race for the next task; if the rollback wins, no slot is
 /// left to be rolled back, and `rollback_started` cannot be observed.
 async fn fails_rollback(target: Target) {
-    let id = rollout(&target, "late", 1, policy("rollback", 5, json!({})), &["rollback_completed"]).await;
+    let id = rollout(&target, "late", 1, policy("rollback", PATIENT, json!({})), &["rollback_completed"]).await;
     target.until_runs(&id, "v1", 1).await;
     target.end(&id).await;
     target.forget("update: rollback_started");
@@ -120,7 +122,7 @@ async fn healthy_later(target: Target) {
 /// Exceeds the failure ratio: the third failure of four slots is more than half.
 async fn failure_ratio(target: Target) {
     let more = json!({ "MaxFailureRatio": 0.5 });
-    let id = rollout(&target, "crash", 4, policy("pause", 3, more), &["paused"]).await;
+    let id = rollout(&target, "crash", 4, policy("pause", PATIENT, more), &["paused"]).await;
     let service = target.service(&id).await;
     target.note(format!("spec: {}", service["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap()));
     let image = target.image("crash");
@@ -137,8 +139,8 @@ async fn failure_ratio(target: Target) {
 async fn monitor_too_short(target: Target) {
     let mut over = policy("pause", 1, json!({}));
     over["UpdateConfig"]["Monitor"] = json!(SECOND / 5);
-    let id = rollout(&target, "late", 1, over, &["completed"]).await;
-    target.until("the crash", &id, |_, tasks| tasks.iter().any(|task| task["Status"]["State"] == "failed")).await;
+    let id = rollout(&target, "later", 1, over, &["completed"]).await;
+    target.until("the crash", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "failed")).await;
     target.end(&id).await;
 }
 
@@ -156,7 +158,7 @@ async fn unschedulable(target: Target) {
         .await;
     target.note(format!("post: {}", reply.line()));
     target
-        .until("the old one has stopped", &id, |_, tasks| {
+        .until("the old one has stopped", &id, |tasks| {
             tasks.iter().any(|task| task["Status"]["State"] == "shutdown")
                 && tasks.iter().any(|task| task["Status"]["State"] == "pending" && task["DesiredState"] == "running")
         })
@@ -182,7 +184,7 @@ async fn unschedulable_mended(target: Target) {
     };
     target.post(&id, "", place(json!(["node.labels.nowhere==1"]))).await;
     target
-        .until("it waits", &id, |_, tasks| {
+        .until("it waits", &id, |tasks| {
             tasks.iter().any(|task| task["Status"]["State"] == "pending" && task["DesiredState"] == "running")
         })
         .await;
@@ -208,7 +210,7 @@ async fn empty_policy(target: Target) {
         .await;
     target.note(format!("post: {}", reply.line()));
     target
-        .until("three new tasks at once", &id, |_, tasks| {
+        .until("three new tasks at once", &id, |tasks| {
             tasks.iter().filter(|task| super::client::image_of(task) == image).count() == 3
         })
         .await;
@@ -230,8 +232,6 @@ async fn global_update(target: Target) {
     target.until_runs(&id, "v1", 3).await;
     target.post_image(&id, "v2").await;
     target.follow(&id, &["completed"]).await;
-    // For a global service the engine can report `completed` before the new tasks run (seen on 28.5).
-    target.until_runs(&id, "v2", 3).await;
     target.end(&id).await;
     let slots = target.tasks(&id).await.iter().filter(|task| task.get("Slot").is_some()).count();
     target.note(format!("tasks with a slot: {slots}"));
@@ -239,13 +239,11 @@ async fn global_update(target: Target) {
 
 /// Runs a service that exits with 0, then updates it: the second exit counts as a failure.
 async fn oneshot(target: Target) {
-    let mut over = policy("pause", 5, json!({}));
+    let mut over = policy("pause", PATIENT, json!({}));
     super::client::lay(&mut over, json!({ "TaskTemplate": { "RestartPolicy": { "Condition": "none" } } }));
     let id = target.create(&target.spec(&target.name("s"), "oneshot", 1, over)).await;
     let complete = |many: usize| {
-        move |_: &Value, tasks: &[Value]| {
-            tasks.iter().filter(|task| task["Status"]["State"] == "complete").count() == many
-        }
+        move |tasks: &[Value]| tasks.iter().filter(|task| task["Status"]["State"] == "complete").count() == many
     };
     target.until("it has run", &id, complete(1)).await;
     tokio::time::sleep(std::time::Duration::from_millis(1500)).await;

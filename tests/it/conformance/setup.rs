@@ -15,6 +15,7 @@ const IMAGES: &[(&str, &str)] = &[
     ("v2", "sleep"),
     ("v3", "sleep"),
     ("late", "exit-after:1:7"),
+    ("later", "exit-after:5:7"),
     ("crash", "exit-after:0.3:1"),
     ("unhealthy", "unhealthy"),
     ("healthy", "healthy-after:1"),
@@ -45,8 +46,7 @@ pub fn push(options: &[&str]) {
 
 impl LabTarget {
     /// Returns the lab, after pushing the images.
-    pub fn find() -> Self {
-        let lab = Lab::get();
+    pub fn of(lab: Lab) -> Self {
         let (socket, registry) = (lab.socket(1).display().to_string(), lab.registry);
         for (tag, behaviour) in IMAGES {
             push(&[&format!("{registry}/conf/app:{tag}"), "--behaviour", behaviour, "--label", &format!("tag={tag}")]);

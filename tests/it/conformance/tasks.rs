@@ -9,7 +9,7 @@ const SECOND: u64 = 1_000_000_000;
 /// Creates a service and adds the reason why its tasks are pending.
 async fn waits(target: &Target, what: &str, replicas: u64, over: Value) {
     let id = target.create(&target.spec(&target.name(what), "v1", replicas, over)).await;
-    target.until("it says why", &id, |_, tasks| tasks.iter().any(|task| task["Status"]["Err"].is_string())).await;
+    target.until("it says why", &id, |tasks| tasks.iter().any(|task| task["Status"]["Err"].is_string())).await;
     let tasks = target.tasks(&id).await;
     let task = tasks.iter().find(|task| task["Status"]["Err"].is_string()).unwrap();
     let word = |pointer: &str| task.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -46,7 +46,7 @@ async fn unplaceable(target: Target) {
 async fn ends(target: &Target, what: &str, tag: &str, over: Value) {
     let id = target.create(&target.spec(&target.name(what), tag, 1, over)).await;
     let over = |task: &Value| ["complete", "failed", "rejected"].contains(&task["Status"]["State"].as_str().unwrap());
-    target.until("it ends", &id, |_, tasks| tasks.iter().any(over)).await;
+    target.until("it ends", &id, |tasks| tasks.iter().any(over)).await;
     let tasks = target.tasks(&id).await;
     let task = tasks.iter().find(|task| over(task)).unwrap();
     let word = |pointer: &str| task.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -79,11 +79,11 @@ async fn ended(target: Target) {
 async fn history(target: Target) {
     let over = json!({ "TaskTemplate": { "RestartPolicy": { "Condition": "any", "Delay": SECOND / 2 } } });
     let id = target.create(&target.spec(&target.name("s"), "crash", 1, over)).await;
-    target.until("it fails", &id, |_, tasks| tasks.iter().any(|task| task["Status"]["State"] == "failed")).await;
+    target.until("it fails", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "failed")).await;
     let first = target.tasks(&id).await.iter().find(|task| task["Status"]["State"] == "failed").unwrap()["ID"].clone();
-    target.until("the first is gone", &id, |_, tasks| tasks.iter().all(|task| task["ID"] != first)).await;
+    target.until("the first is gone", &id, |tasks| tasks.iter().all(|task| task["ID"] != first)).await;
     // A sixth task exists for a moment: the engine removes the oldest one after creating the next.
-    target.until("five are left", &id, |_, tasks| tasks.len() == 5).await;
+    target.until("five are left", &id, |tasks| tasks.len() == 5).await;
     target.note("tasks: 5".to_owned());
 }
 
@@ -98,7 +98,7 @@ async fn restarts(target: Target) {
     ] {
         let id = target.create(&target.spec(&target.name(what), tag, 1, policy(over))).await;
         target
-            .until("it stands still", &id, |_, tasks| {
+            .until("it stands still", &id, |tasks| {
                 !tasks.is_empty() && tasks.iter().all(|task| task["DesiredState"] == "shutdown")
             })
             .await;
@@ -124,7 +124,7 @@ async fn job(target: Target) {
     spec["Mode"] = json!({ "ReplicatedJob": { "MaxConcurrent": 1, "TotalCompletions": 2 } });
     let id = target.create(&spec).await;
     let done = |run: Value| {
-        move |_: &Value, tasks: &[Value]| {
+        move |tasks: &[Value]| {
             let of_run = tasks.iter().filter(|task| task["JobIteration"] == run);
             of_run.filter(|task| task["Status"]["State"] == "complete").count() == 2
         }
@@ -177,7 +177,7 @@ async fn scale_down(target: Target) {
         tasks.sort();
         let wanted = kept(&tasks, to);
         let reply = target.post(&id, "", |spec| spec["Mode"]["Replicated"]["Replicas"] = to.into()).await;
-        target.until("the surplus is gone", &id, |_, tasks| tasks.len() == to).await;
+        target.until("the surplus is gone", &id, |tasks| tasks.len() == to).await;
         let mut stay: Vec<u64> = target.tasks(&id).await.iter().map(|task| read(task).0).collect();
         stay.sort_unstable();
         let told =

@@ -98,7 +98,7 @@ impl Cli {
                 return self.notes.command(show, &args.join(" "), &out, &err, code);
             }
             assert!(since.elapsed() < limit(60), "waited in vain for a steady state: {out}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            tokio::time::sleep(Duration::from_millis(250)).await;
         }
     }
 
@@ -127,7 +127,7 @@ impl Cli {
                 return;
             }
             assert!(since.elapsed() < limit(60), "waited in vain for the tasks to settle: {update}{out}{err}");
-            tokio::time::sleep(Duration::from_millis(50)).await;
+            tokio::time::sleep(Duration::from_millis(250)).await;
         }
     }
 }

@@ -49,10 +49,17 @@ async fn create_pausing(cli: &mut Cli) {
     create(cli, &[&failing[..], &["--restart-delay", NEVER]].concat()).await;
 }
 
-pub(super) async fn pauses(cli: &mut Cli) {
+/// The engine ignores a crash that a busy node reports after the monitor time. It is set only here, because `create` waits as long.
+async fn update_to_crash(cli: &mut Cli) {
     let (service, crash) = (cli.service.clone(), cli.image("crash"));
+    cli.run(End, &["service", "update", "--detach=false", "--update-monitor", NEVER, "--image", &crash, &service])
+        .await;
+}
+
+pub(super) async fn pauses(cli: &mut Cli) {
+    let service = cli.service.clone();
     create_pausing(cli).await;
-    cli.run(End, &["service", "update", "--detach=false", "--image", &crash, &service]).await;
+    update_to_crash(cli).await;
     cli.settle(1).await;
     cli.run(Slots, &["service", "ps", "--no-trunc", &service]).await;
     cli.run(Plain, &["service", "inspect", "--pretty", &service]).await;
@@ -65,10 +72,10 @@ pub(super) async fn pauses(cli: &mut Cli) {
 }
 
 pub(super) async fn rolled_back(cli: &mut Cli) {
-    let (service, crash) = (cli.service.clone(), cli.image("crash"));
+    let service = cli.service.clone();
     let failing = ["--update-delay", NEVER, "--update-monitor", "2s", "--update-failure-action", "rollback"];
     create(cli, &[&failing[..], &["--restart-delay", "2s"]].concat()).await;
-    cli.run(End, &["service", "update", "--detach=false", "--image", &crash, &service]).await;
+    update_to_crash(cli).await;
     cli.settle(0).await;
     cli.run(Slots, &["service", "ps", "--no-trunc", &service]).await;
     cli.run(Plain, &["service", "inspect", &service]).await;

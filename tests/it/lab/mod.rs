@@ -157,10 +157,12 @@ pub fn wait_for<T>(what: &str, seconds: u64, check: impl FnMut() -> Option<T>) -
 pub fn wait_or_describe<T>(what: impl Fn() -> String, seconds: u64, mut check: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
+        let asked = Instant::now();
         if let Some(found) = check() {
             return found;
         }
         assert!(since.elapsed() < limit(seconds), "waited {:?} in vain for {}", limit(seconds), what());
-        std::thread::sleep(Duration::from_millis(100));
+        // A costly check, or a busy machine, must leave the cores to what is waited for.
+        std::thread::sleep((5 * asked.elapsed()).clamp(Duration::from_millis(100), Duration::from_secs(1)));
     }
 }

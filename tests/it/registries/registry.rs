@@ -1,7 +1,6 @@
 //! The lab's real registries; the tests run if `tests/lab` is up and its environment is set.
 
 use std::io::{Read as _, Seek as _, Write as _};
-use std::time::Instant;
 
 use crate::lab::{Lab, images, images_command, wait_for};
 use pinnace_core::image::{ImageRef, Platform};
@@ -89,7 +88,7 @@ async fn a_real_registry_with_a_password() {
     );
 }
 
-/// Measures how long two hundred lookups take, cold and by digest. The result is printed and not asserted.
+/// Two hundred lookups at once all get their answer, from the registry and again with a warm cache.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn two_hundred_tags() {
@@ -102,10 +101,8 @@ async fn two_hundred_tags() {
     let registry = RegistryClient::new(insecure(&[&host]), CredentialStore::default());
     let all: Vec<ImageRef> = (0..200).map(|nth| image(&format!("{host}/it-registry/many:{nth}"))).collect();
     for round in ["cold", "again"] {
-        let since = Instant::now();
         let facts = futures_util::future::join_all(all.iter().map(|image| registry.look(image))).await;
-        println!("200 tags, {round}: {:?}", since.elapsed());
-        assert!(facts.iter().all(Result::is_ok));
+        assert!(facts.iter().all(Result::is_ok), "{round}: {facts:?}");
     }
 }
 

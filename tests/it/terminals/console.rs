@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::lab::{Group, Lab, part};
+use crate::lab::{Group, Lab, SpareLab, part};
 use crate::support::terminal::Terminal;
 
 fn start(lab: &Lab, size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
@@ -15,13 +15,13 @@ fn start(lab: &Lab, size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
 fn it_leaves_the_terminal_as_it_was() {
     let lab = Lab::get();
     let (mut terminal, _folder) = start(&lab, (80, 24));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
     terminal.press("q");
     assert_eq!(terminal.end(Duration::from_secs(10)), 0);
     terminal.assert_given_back();
 
     let (mut terminal, _folder) = start(&lab, (80, 24));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
     terminal.signal(rustix::process::Signal::TERM);
     assert_eq!(terminal.end(Duration::from_secs(10)), 0);
     terminal.assert_given_back();
@@ -46,11 +46,12 @@ fn without_a_terminal_it_says_so() {
 }
 
 /// Checks that a failing service is on the first page with its error at any size, and
-/// that all services can be reached.
+/// that all services can be reached. The failing services of other tests could fill that page.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "needs the spare lab"]
 fn forty_services_at_any_size() {
-    let lab = Lab::get();
+    let spare = SpareLab::take();
+    let lab = spare.lab.clone();
     let image = lab.push("console/app:1", "sleep", &[]);
     let bad = lab.push("console/app:crash", "exit:3", &[]);
     let group = Group::new(&lab, "stack", |name| {
@@ -66,7 +67,7 @@ fn forty_services_at_any_size() {
             text.contains("s33") && text.contains("exit 3")
         });
         // With the filter on this group, each name appears while the cursor moves down from the top.
-        terminal.filter(&group.name, |text| !text.contains("kitchen-sink"));
+        terminal.filter(&group.name, |text| text.contains("40 shown"));
         let mut missing: Vec<String> = (0..40).map(|at| format!("s{at:02}")).collect();
         terminal.press("gg");
         for _ in 0..200 {
@@ -94,7 +95,7 @@ fn changes_made_elsewhere_show() {
     let group = Group::stack(&lab, &[("watched", &one.text)]);
     let service = group.services[0].clone();
     let (mut terminal, _folder) = start(&lab, (120, 40));
-    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("kitchen-sink"));
+    terminal.wait("first screen", Duration::from_secs(10), |text| text.contains("SERVICES"));
     terminal.filter(&group.name, |text| text.contains("watched") && text.contains("seen:1"));
     lab.engine(2).set_image(&service, &two.text);
     terminal.wait("the new image", Duration::from_secs(10), |text| text.contains("seen:2"));
