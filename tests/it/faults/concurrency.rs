@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Group, Image, Lab, Program, part, wait_for};
+use crate::lab::{Group, Image, Lab, Program, part};
 use crate::support::proxy::{Act, Call, Proxy, When};
 use crate::support::terminal::Terminal;
 
@@ -47,7 +47,7 @@ fn open(changes: &[Value]) -> Option<String> {
 }
 
 /// Runs a random verb, and sometimes kills it at one of its writes; returns its service updates.
-fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (String, Vec<Call>) {
+fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (String, Vec<Post>) {
     let image = &images[dice.choice(2)].text;
     let pins = ["a", "b"].map(|member| format!("{member}={image}"));
     let name = group.name.as_str();
@@ -74,32 +74,56 @@ fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (Stri
     let running = Program::new(&proxy.socket()).start(&args);
     proxy.may_kill(&running);
     let said = running.end();
-    if proxy.struck() {
-        // The engine's answer to the write may come after the end of the program.
-        wait_for("the write", 10, || proxy.writes().into_iter().find(|call| call.nth == Some(nth)));
-    }
     let is_fine = match said.code {
         None => kills,
         // 2 is a mistake in the command line, 101 a panic.
         Some(code) => matches!(code, 0 | 1 | 3 | 4 | 5),
     };
     assert!(is_fine && !said.err.contains("panicked"), "{said:?}");
-    (format!("{} → {:?}", args[0], said.code), updates(&proxy))
+    (format!("{} → {:?}", args[0], said.code), updates(&proxy, &args))
+}
+
+/// A service update, and the command line that sent it.
+struct Post {
+    verb: String,
+    call: Call,
+}
+
+impl Post {
+    fn index(&self) -> u64 {
+        self.call.path.split(['?', '&']).find_map(|pair| pair.strip_prefix("version=")).unwrap().parse().unwrap()
+    }
+
+    /// Returns whether this continues a step that the other one rolled back. The journal has only the step's last state.
+    fn redoes(&self, other: &Self) -> bool {
+        self.verb.contains("--continue")
+            && other.verb == self.verb.replace("--continue", "--roll-back")
+            && other.call.service() == self.call.service()
+            && other.index() < self.index()
+    }
 }
 
 /// Returns the service updates that a proxy saw.
-fn updates(proxy: &Proxy) -> Vec<Call> {
-    proxy.calls().into_iter().filter(|call| call.service().is_some()).collect()
+fn updates(proxy: &Proxy, args: &[&str]) -> Vec<Post> {
+    let calls = proxy.calls().into_iter().filter(|call| call.service().is_some());
+    calls.map(|call| Post { verb: args.join(" "), call }).collect()
+}
+
+/// Runs a verb that must succeed; returns its service updates.
+fn undisturbed(lab: &Lab, args: &[&str]) -> Vec<Post> {
+    let proxy = Proxy::watching(&lab.socket(2));
+    Program::new(&proxy.socket()).run(args).exit(0);
+    updates(&proxy, args)
 }
 
 /// Lists service updates and the units of the journal, for the message of a failure.
-fn both_sides(posted: &[(String, Call)], changes: &[Value]) -> String {
+fn both_sides(posted: &[Post], changes: &[Value]) -> String {
     let image = |spec: &str| {
         let spec: Value = serde_json::from_str(spec).unwrap_or_default();
         let task = &spec["TaskTemplate"];
         format!("{} {}", task["ContainerSpec"]["Image"].as_str().unwrap_or("?"), task["ForceUpdate"])
     };
-    let post = |(verb, call): &(String, Call)| {
+    let post = |Post { verb, call }: &Post| {
         let was = call.was.as_deref().map(image).unwrap_or_default();
         format!("{verb}: {} {} {} -> {} {}", call.status, call.path, was, image(&call.body), call.reply)
     };
@@ -108,16 +132,15 @@ fn both_sides(posted: &[(String, Call)], changes: &[Value]) -> String {
 }
 
 /// Finishes what is open, and compares the journal with what was posted.
-fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<(String, Call)>) {
-    let proxy = Proxy::watching(&lab.socket(2));
-    let program = Program::new(&proxy.socket());
+fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<Post>) {
     if let Some(change) = open(&changes(lab, group)) {
-        program.run(&["resume", &change, "--continue", "--settle", "0"]).exit(0);
+        posted.extend(undisturbed(lab, &["resume", &change, "--continue", "--settle", "0"]));
     }
     // A change in both directions: one of them changes the images, whatever they are.
     for image in images {
         let pins = ["a", "b"].map(|member| format!("{member}={}", image.text));
-        program.run(&["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"]).exit(0);
+        let apply = ["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"];
+        posted.extend(undisturbed(lab, &apply));
         for service in &group.services {
             let runs = lab.engine(3).image(service);
             assert!(
@@ -128,8 +151,9 @@ fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<(
             );
         }
     }
-    posted.extend(updates(&proxy).into_iter().map(|call| ("end".to_owned(), call)));
-    let landed = posted.iter().filter(|(_, call)| call.landed()).count();
+    let accepted: Vec<&Post> = posted.iter().filter(|post| post.call.landed()).collect();
+    let redone = accepted.iter().filter(|post| accepted.iter().any(|other| post.redoes(other))).count();
+    let landed = accepted.len() - 2 * redone;
     let changes = changes(lab, group);
     let mut numbers: Vec<u64> = changes.iter().map(|change| change["seq"].as_u64().unwrap()).collect();
     numbers.reverse();
@@ -178,7 +202,7 @@ fn a_crowd_of_verbs_and_consoles() {
         terminal.press("h");
         (terminal, folder)
     });
-    let posted: Vec<Mutex<Vec<(String, Call)>>> = groups.iter().map(|_| Mutex::default()).collect();
+    let posted: Vec<Mutex<Vec<Post>>> = groups.iter().map(|_| Mutex::default()).collect();
     let (next, told) = (AtomicUsize::new(0), Mutex::new(BTreeMap::<String, usize>::new()));
     std::thread::scope(|scope| {
         for _ in 0..AT_ONCE {
@@ -191,7 +215,6 @@ fn a_crowd_of_verbs_and_consoles() {
                     let at = nth % groups.len();
                     let mut dice = Dice(seed * 10_000 + nth as u64);
                     let (line, calls) = verb(&lab, &groups[at], &images, &mut dice);
-                    let calls = calls.into_iter().map(|call| (format!("{nth} {line}"), call));
                     posted[at].lock().unwrap().extend(calls);
                     *told.lock().unwrap().entry(line).or_default() += 1;
                 }

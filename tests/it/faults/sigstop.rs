@@ -93,7 +93,7 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
     if strike == Act::Kill {
         running.reap();
     }
-    let write = wait_for("the write", 10, || proxy.writes().into_iter().find(|call| call.nth == Some(case.nth)));
+    let write = proxy.writes().into_iter().find(|call| call.nth == Some(case.nth)).unwrap();
     let late = case.fate == Fate::Late && arrives(lab, &write) && write.service().is_some();
     let other = Proxy::watching(&lab.socket(2));
     let slot = group.slots().pop();

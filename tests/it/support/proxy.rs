@@ -235,18 +235,20 @@ impl Shared {
         let (mut from_client, mut from_engine) = (BufReader::new(client), BufReader::new(&engine));
         while let Ok(Some(request)) = Message::read(&mut from_client, None) {
             let mut call = self.call(&request);
-            let passes = self.act(&call, When::Before)
-                && (&engine).write_all(&request.raw).is_ok()
-                && match Message::read(&mut from_engine, Some(&call.method)) {
-                    Ok(Some(answer)) => {
-                        call.status = answer.start.split(' ').nth(1).and_then(|it| it.parse().ok()).unwrap_or(0);
-                        call.reply = String::from_utf8_lossy(&answer.body).into_owned();
-                        self.count.lock().unwrap().answered(&call);
-                        self.act(&call, When::After) && (&*client).write_all(&answer.raw).is_ok() && !answer.is_last
-                    }
-                    _ => false,
-                };
+            let (mut act, mut answer) = (self.decide(&call, When::Before), None);
+            if act == Act::Pass && (&engine).write_all(&request.raw).is_ok() {
+                answer = Message::read(&mut from_engine, Some(&call.method)).ok().flatten();
+            }
+            if let Some(answer) = &answer {
+                call.status = answer.start.split(' ').nth(1).and_then(|it| it.parse().ok()).unwrap_or(0);
+                call.reply = String::from_utf8_lossy(&answer.body).into_owned();
+                self.count.lock().unwrap().answered(&call);
+                act = self.decide(&call, When::After);
+            }
+            // The call is listed first, because a test reads the list as soon as the program has ended.
             self.calls.lock().unwrap().push(call);
+            let passes = self.act(act)
+                && answer.is_some_and(|answer| (&*client).write_all(&answer.raw).is_ok() && !answer.is_last);
             if !passes {
                 break;
             }
@@ -254,11 +256,13 @@ impl Shared {
         let _ = client.shutdown(std::net::Shutdown::Both);
     }
 
-    fn act(&self, call: &Call, when: When) -> bool {
-        if self.over.load(Ordering::SeqCst) {
-            return false;
-        }
-        match (self.hook)(call, when) {
+    fn decide(&self, call: &Call, when: When) -> Act {
+        if self.over.load(Ordering::SeqCst) { Act::Cut } else { (self.hook)(call, when) }
+    }
+
+    /// Returns whether the connection stays open.
+    fn act(&self, act: Act) -> bool {
+        match act {
             Act::Pass => true,
             Act::Cut => false,
             Act::Kill => {
