@@ -59,7 +59,7 @@ async fn no_status(target: Target) {
     look("one more", reply).await;
     let reply = target.post(&id, "", |spec| spec["Mode"] = json!({ "Replicated": { "Replicas": 0 } })).await;
     target.note(format!("none: {}", reply.line()));
-    target.until("no tasks", &id, |tasks| tasks.is_empty()).await;
+    target.until("no tasks", &id, <[Value]>::is_empty).await;
     target.post_image(&id, "v2").await;
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
     target.note(format!("UpdateStatus: {}", target.service(&id).await["UpdateStatus"]));

@@ -140,7 +140,9 @@ async fn monitor_too_short(target: Target) {
     let mut over = policy("pause", 1, json!({}));
     over["UpdateConfig"]["Monitor"] = json!(SECOND / 5);
     let id = rollout(&target, "later", 1, over, &["completed"]).await;
-    target.until("the crash", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "failed")).await;
+    let has_crashed = |tasks: &[Value]| tasks.iter().any(|task| task["Status"]["State"] == "failed");
+    assert!(!has_crashed(&target.tasks(&id).await), "the rollout completes before the crash");
+    target.until("the crash", &id, has_crashed).await;
     target.end(&id).await;
 }
 
