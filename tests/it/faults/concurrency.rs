@@ -131,8 +131,8 @@ fn both_sides(posted: &[Post], changes: &[Value]) -> String {
     format!("{}\n{}", posts.join("\n"), serde_json::to_string_pretty(changes).unwrap())
 }
 
-/// Finishes what is open, and compares the journal with what was posted.
-fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<Post>) {
+/// Finishes what is open, and compares the journal with what was posted. Returns the number of changes.
+fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<Post>) -> usize {
     if let Some(change) = open(&changes(lab, group)) {
         posted.extend(undisturbed(lab, &["resume", &change, "--continue", "--settle", "0"]));
     }
@@ -181,6 +181,7 @@ fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<P
         slots.iter().all(|(state, _, post)| state != "running" && state != "detached" && post.is_empty()),
         "{slots:?}"
     );
+    changes.len()
 }
 
 #[test]
@@ -222,11 +223,13 @@ fn a_crowd_of_verbs_and_consoles() {
         }
     });
     println!("{:#?}", told.into_inner().unwrap());
+    let mut total = 0;
     for (group, posted) in groups.iter().zip(posted) {
-        assert_sound(&lab, group, &images, posted.into_inner().unwrap());
+        total += assert_sound(&lab, group, &images, posted.into_inner().unwrap());
     }
+    let count = format!(" {total} changes");
     for (mut terminal, _folder) in consoles {
-        terminal.wait("the history", Duration::from_secs(30), |text| text.contains("changes by pinnace"));
+        terminal.wait(&format!("history of{count}"), Duration::from_secs(30), |text| text.contains(&count));
         terminal.press("\u{3}");
         assert_eq!(terminal.end(Duration::from_secs(20)), 0, "{}", terminal.text());
     }
