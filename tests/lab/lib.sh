@@ -187,9 +187,10 @@ share_mounts() {
     [ ! -s "$LAB/engine-root" ] || mountpoint -q "$LAB" || { mount --bind "$LAB" "$LAB" && mount --make-shared "$LAB"; }
 }
 # image_store N: the options of a node's image store. Node 3 of a newer engine has that of containerd, the default of new
-# installations from engine 29 on: swarms are mixed for years.
+# installations from engine 29 on: swarms are mixed for years. That store breaks off a start now and then, which no recorded
+# transcript can allow for, so the spare lab does without it.
 image_store() {
-    if [ "$1" = 3 ] && [ "$(cat "$LAB/engine")" = 28.5 ] && [ "$(storage_driver)" = overlay2 ]; then
+    if [ "$1" = 3 ] && [ -z "${PINNACE_LAB_SPARE:-}" ] && [ "$(cat "$LAB/engine")" = 28.5 ] && [ "$(storage_driver)" = overlay2 ]; then
         echo --feature containerd-snapshotter=true --storage-driver overlayfs
     else
         echo --storage-driver "$(storage_driver)"

@@ -281,7 +281,7 @@ impl Target {
             // The first state can be over as soon as a node rejects a task. Later ones last for a monitor time.
             tokio::time::sleep(Duration::from_millis(if last.is_empty() { 20 } else { 150 })).await;
         }
-        panic!("never {ends:?}\n{}", self.seen());
+        panic!("never {ends:?}\n{}{:#?}", self.seen(), ends_of(&self.tasks(id).await));
     }
 
     /// Adds the final state of a service to the transcript: images, task counts and how the tasks ended.

@@ -2,7 +2,7 @@
 //!
 //! Each script is a list of `docker` commands whose outputs become one transcript (`text.rs` removes what varies
 //! between runs). Each script has one committed expectation in `expected/`, written by the lab's swarm with
-//! `PINNACE_BLESS=1`. The simulator (if a `docker` is installed) and the lab (if it is up) must match it.
+//! `PINNACE_BLESS=1`. The simulator and the lab must match it.
 
 mod scripts;
 mod text;
@@ -165,7 +165,13 @@ fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
             }
             text::assert_same("the lab", &expected, &seen);
         };
-        tokio::join!(simulated, real);
+        if std::env::var("PINNACE_BLESS").is_ok() {
+            // The simulator is held to the new expectation.
+            real.await;
+            simulated.await;
+        } else {
+            tokio::join!(simulated, real);
+        }
     });
 }
 

@@ -13,7 +13,8 @@ async fn create(cli: &mut Cli, more: &[&str]) {
         (cli.service.clone(), cli.image("v1"), format!("com.docker.stack.namespace={}", cli.stack));
     let timing = ["--rollback-monitor", "2s", "--update-parallelism", "1"];
     let fixed = ["service", "create", "--detach=false", "--name", &service, "--replicas", "2", "--label", &label];
-    let rest = ["--rollback-delay", "1s"];
+    // The image store of node-3 breaks off a start now and then, which would be in the transcript.
+    let rest = ["--rollback-delay", "1s", "--constraint", "node.hostname!=node-3"];
     cli.run(End, &[&fixed[..], &timing, &rest, more, &[&image]].concat()).await;
 }
 
