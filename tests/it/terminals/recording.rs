@@ -38,7 +38,15 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
 
     let mut player = start(folder.path(), &["replay", file], (80, 24));
-    player.wait("the start", SOON, |text| text.contains("playing") && text.contains("120x40 cut to 80x23"));
+    player.wait("the player", SOON, |text| text.contains("cut to 80x23"));
+    // The recording is so short that its start can be over before anybody looks.
+    let mut screen = vt100::Parser::new(24, 80, 0);
+    let has_shown_the_start = player.written().split_inclusive('\x1b').any(|piece| {
+        screen.process(piece.as_bytes());
+        let text = screen.screen().contents();
+        text.contains("playing") && text.contains("120x40 cut to 80x23")
+    });
+    assert!(has_shown_the_start, "{:?}", player.written());
     for _ in 0..3 {
         player.press("\u{1b}[C");
     }
