@@ -235,9 +235,9 @@ in_node() {
     shift 3
     root=$(cat "$LAB/engine-root" 2>/dev/null)
     [ -z "$root" ] || unshare+=(--mount --propagation unchanged)
-    # Six daemons share the cores, so each is told not to spin on all of them, and to collect its garbage less often.
+    # GOGC trades memory for time. Do not limit GOMAXPROCS: with one thread, an engine hardly answers while it unpacks an image.
     # shellcheck disable=SC2016  # expanded by the inner shell
-    GOMAXPROCS=1 GOGC=400 detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
+    GOGC=400 detach "$log" nsenter --net="/run/netns/$(ns "$n")" "${unshare[@]}" sh -c '
         hostname "$1" && echo $$ >"$2" || exit
         if [ -n "$3" ]; then
             for place in / /usr; do ! mountpoint -q "$place" || mount --make-private "$place" || exit; done
@@ -276,12 +276,13 @@ disabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"
   address = "$d/containerd.sock"
 TOML
     in_node "$n" "$d/containerd.pid" "$d/containerd.log" containerd --config "$d/containerd.toml" --log-level warn
+    # Without --dns, a name that the swarm does not know would go to the machine's resolver.
     # shellcheck disable=SC2046  # several words
     in_node "$n" /dev/null "$d/dockerd.log" dockerd --config-file "$d/daemon.json" \
         --host "unix://$d/docker.sock" --pidfile "$d/dockerd.pid" --containerd "$d/containerd.sock" \
         --data-root "$d/data" --exec-root "$d/exec" $(image_store "$n") $(network_host "$n") \
         --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$CGROUP" --shutdown-timeout 5 \
-        --node-generic-resource widget=8 --seccomp-profile "$d/seccomp.json" \
+        --node-generic-resource widget=8 --dns 127.0.0.1 --seccomp-profile "$d/seccomp.json" \
         --insecure-registry "$REGISTRY" --insecure-registry "$AUTH_REGISTRY"
 }
 
