@@ -97,7 +97,7 @@ impl Cluster {
     /// empty.
     pub fn local_log(&self, swarm: &str) -> Option<LocalLog> {
         let folder = self.state.as_ref().filter(|_| !swarm.is_empty())?;
-        Some(LocalLog::new(folder, swarm, self.docker.is_read_only()))
+        Some(LocalLog::new(folder, swarm, self.docker.is_read_only()).used_by(self.docker.process()))
     }
 
     pub fn credentials(&self) -> &CredentialStore {

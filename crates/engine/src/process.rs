@@ -42,6 +42,10 @@ impl Process {
         self.clock
     }
 
+    pub(crate) fn is_simulated(&self) -> bool {
+        self.simulated.is_some()
+    }
+
     pub(crate) fn id(&self) -> u32 {
         self.simulated.as_ref().map_or_else(std::process::id, |simulated| simulated.number)
     }

@@ -15,6 +15,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::task::spawn_blocking;
 
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
+use crate::process::Process;
 use pinnace_core::journal::local_log::LocalEvent;
 use pinnace_core::size::size;
 use pinnace_core::swarm::hex;
@@ -58,6 +59,7 @@ pub struct LoadedLog {
 pub struct LocalLog {
     path: PathBuf,
     read_only: bool,
+    is_simulated: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -70,7 +72,20 @@ struct ChecksummedEvent<'a> {
 impl LocalLog {
     /// Makes the handle of the log of this swarm in `folder` (`$XDG_STATE_HOME/pinnace`); touches no file.
     pub fn new(folder: &Path, swarm: &str, read_only: bool) -> Self {
-        Self { path: folder.join(format!("{}.jsonl", safe_name(swarm))), read_only }
+        Self { path: folder.join(format!("{}.jsonl", safe_name(swarm))), read_only, is_simulated: false }
+    }
+
+    pub(crate) fn used_by(self, process: &Process) -> Self {
+        Self { is_simulated: process.is_simulated(), ..self }
+    }
+
+    /// A simulated process uses the disk on its own thread. With another one, the machine would decide which of two operators
+    /// goes on first.
+    async fn access<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, LocalLogError> + Send + 'static,
+    ) -> Result<T, LocalLogError> {
+        if self.is_simulated { work() } else { off_thread(work).await }
     }
 
     pub fn path(&self) -> &Path {
@@ -84,7 +99,7 @@ impl LocalLog {
         }
         let journal = self.clone();
         let line = write_line(event)?;
-        off_thread(move || journal.write_lines(&mut journal.open_to_write()?, &line)).await
+        self.access(move || journal.write_lines(&mut journal.open_to_write()?, &line)).await
     }
 
     /// Appends the events that `make` returns for those that are logged already. Nobody else writes in between, so that two
@@ -97,7 +112,7 @@ impl LocalLog {
             return Err(LocalLogError::ReadOnly(self.path.clone()));
         }
         let journal = self.clone();
-        off_thread(move || {
+        self.access(move || {
             let mut file = journal.open_to_write()?;
             let known = journal.read_events(&mut file)?;
             let lines: String = make(&known.events).iter().map(write_line).collect::<Result<_, _>>()?;
@@ -109,7 +124,7 @@ impl LocalLog {
     /// Reads all events. A missing file holds none.
     pub async fn load(&self) -> Result<LoadedLog, LocalLogError> {
         let journal = self.clone();
-        off_thread(move || journal.load_now()).await
+        self.access(move || journal.load_now()).await
     }
 
     /// Opens the file, makes it if it does not exist, and locks it.
