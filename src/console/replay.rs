@@ -43,16 +43,20 @@ fn play(handle: &Handle, recording: ScreenRecording, offset: i32) -> io::Result<
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, console.answers())?;
     let mut player = Player::new(recording);
-    let mut last = Instant::now();
+    // The time runs from the first frame, or a terminal that is not ready yet would miss the start.
+    let mut last: Option<Instant> = None;
     loop {
         // A slow terminal gets fewer frames.
         if console.is_ready() {
             console.draw_frame(event_loop::size()?, |frame| draw(frame, &player, depth, offset))?;
+            last.get_or_insert_with(Instant::now);
         }
         let message = messages.recv_timeout(player.wait().clamp(FRAME, CLOCK));
-        // The process may have been stopped.
-        player.pass(last.elapsed().min(CLOCK));
-        last = Instant::now();
+        if let Some(last) = &mut last {
+            // The process may have been stopped.
+            player.pass(last.elapsed().min(CLOCK));
+            *last = Instant::now();
+        }
         match message.map(|message| message.msg) {
             Ok(Msg::Key(key)) if player.press(&key.to_string()).is_break() => return Ok(()),
             Ok(Msg::Terminate) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
