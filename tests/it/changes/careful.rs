@@ -14,6 +14,7 @@ const CLIENT: &str = r"trap exit TERM; while sleep 0.5; do for a in $(nslookup -
 struct Shop {
     group: Option<Group>,
     network: String,
+    keeper: Option<Group>,
     lab: Lab,
     program: Program,
 }
@@ -22,6 +23,7 @@ impl Shop {
     fn up(lab: &Lab) -> Self {
         let (network, good) = (name("net"), lab.push("careful/web:1", "http:200", &[]));
         lab.engine(1).post("/networks/create", &json!({ "Name": network, "Driver": "overlay" }).to_string());
+        let keeper = Some(Group::keeping_network(lab, &network));
         let group = Group::new(lab, "stack", |stack| {
             let mut specs = vec![part(stack, "web", &good.pinned(), 6), part(stack, "client", &good.pinned(), 1)];
             for (spec, alias) in specs.iter_mut().zip(["web", "client"]) {
@@ -38,7 +40,7 @@ impl Shop {
         group.wait_until_up();
         let program = lab.program(1);
         program.configure("config.toml", &format!("probe_image = '{}'\n", good.text));
-        Self { group: Some(group), network, lab: lab.clone(), program }
+        Self { group: Some(group), network, keeper, lab: lab.clone(), program }
     }
 
     fn group(&self) -> &Group {
@@ -74,6 +76,7 @@ impl Shop {
 impl Drop for Shop {
     fn drop(&mut self) {
         self.group = None;
+        self.keeper = None;
         self.lab.engine(1).ask("DELETE", &format!("/networks/{}", self.network), "");
     }
 }

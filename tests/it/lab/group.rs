@@ -63,6 +63,22 @@ impl Group {
         group
     }
 
+    /// Keeps an overlay network on every node. An engine removes one with its last task there, which can kill a task that is
+    /// starting on it.
+    pub fn keeping_network(lab: &Lab, network: &str) -> Self {
+        let image = lab.push("it/keeper:1", "sleep", &[]).pinned();
+        let group = Self::new(lab, "service", |name| {
+            vec![json!({
+                "Name": name,
+                "TaskTemplate": {"ContainerSpec": {"Image": image}, "Networks": [{"Target": network}], "Placement": {"MaxReplicas": 1}},
+                "Mode": {"Replicated": {"Replicas": 3}},
+                "EndpointSpec": {"Mode": "dnsrr"},
+            })]
+        });
+        group.wait_until_up();
+        group
+    }
+
     /// Waits until all desired tasks run.
     pub fn wait_until_up(&self) {
         for service in &self.services {
