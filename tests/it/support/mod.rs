@@ -2,5 +2,6 @@
 
 pub(crate) mod drain_worlds;
 pub(crate) mod proxy;
+pub(crate) mod sample;
 pub(crate) mod simulated;
 pub(crate) mod terminal;

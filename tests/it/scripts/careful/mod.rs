@@ -10,13 +10,14 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 use swarm_sim::Fault;
 
-use super::databases::{jobs, nodes_and_registry, pass, resume, says, stride};
+use super::databases::{jobs, nodes_and_registry, pass, resume, says};
 use super::keys::Desk;
 use super::revisions::newest_change;
 use super::rollouts::{fault, meddle};
 use super::{HUB, Operator, Swarm};
 use crate::lab::Said;
 use crate::support::proxy::{Act, Call, When};
+use crate::support::sample;
 
 /// Update policies: none, one that pauses, and one that rolls back.
 const POLICIES: [&str; 3] = [
@@ -78,5 +79,5 @@ fn killed_at(swarm: &Swarm, nth: usize, at: When) -> Operator {
 
 /// Returns some kills around so many writes, or all with `PINNACE_STOPS=all`.
 fn kills(writes: usize) -> impl Iterator<Item = (usize, When)> {
-    (1..=writes).flat_map(|nth| [(nth, When::Before), (nth, When::After)]).step_by(stride().min(3))
+    sample::moments(writes, 3)
 }

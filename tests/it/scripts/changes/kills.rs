@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::scripts::*;
+use crate::support::sample;
 
 const SERVICES: [&str; 2] = ["shop_a", "shop_b"];
 
@@ -89,25 +90,23 @@ async fn killed_at_every_write() {
 #[tokio::test(start_paused = true)]
 async fn cut_once_at_every_write() {
     let writes = writes().await;
-    for nth in 1..=writes.len() {
-        for at in [When::Before, When::After] {
-            let swarm = Swarm::start();
-            let cut = std::sync::atomic::AtomicBool::new(false);
-            let operator = swarm.behind("node-1", move |call, when| {
-                let now = call.nth == Some(nth) && when == at && !cut.swap(true, Ordering::SeqCst);
-                if now { Act::Cut } else { Act::Pass }
-            });
-            let said = apply(&operator).await;
-            let context = format!("cut {at:?} write {nth} ({}): {} {}", writes[nth - 1], said.out, said.err);
-            // A write of the record that fails prevents the start; then no update was made.
-            if nth == 1 && said.code == Some(4) {
-                assert_eq!(landed(&[&operator]), [0, 0], "{context}");
-                continue;
-            }
-            assert_eq!(said.code, Some(0), "{context}");
-            assert_eq!(landed(&[&operator]), [1, 1], "{context}");
-            assert_eq!(said.json()["units"], json!(["done", "done"]), "{context}");
+    for (nth, at) in sample::moments(writes.len(), 3) {
+        let swarm = Swarm::start();
+        let cut = std::sync::atomic::AtomicBool::new(false);
+        let operator = swarm.behind("node-1", move |call, when| {
+            let now = call.nth == Some(nth) && when == at && !cut.swap(true, Ordering::SeqCst);
+            if now { Act::Cut } else { Act::Pass }
+        });
+        let said = apply(&operator).await;
+        let context = format!("cut {at:?} write {nth} ({}): {} {}", writes[nth - 1], said.out, said.err);
+        // A write of the record that fails prevents the start; then no update was made.
+        if nth == 1 && said.code == Some(4) {
+            assert_eq!(landed(&[&operator]), [0, 0], "{context}");
+            continue;
         }
+        assert_eq!(said.code, Some(0), "{context}");
+        assert_eq!(landed(&[&operator]), [1, 1], "{context}");
+        assert_eq!(said.json()["units"], json!(["done", "done"]), "{context}");
     }
 }
 

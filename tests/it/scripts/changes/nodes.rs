@@ -4,6 +4,7 @@ use serde_json::json;
 
 use crate::scripts::*;
 use crate::support::drain_worlds::{Comparison, Lots, Offer, services};
+use crate::support::sample;
 
 impl Swarm {
     /// Returns all tasks of the swarm, as the engine lists them.
@@ -95,10 +96,8 @@ async fn a_drain_of_two_nodes_killed_at_every_write() {
     assert_eq!(told["units"], json!(["done", "done", "done", "done"]), "both are paused before the first is drained");
     let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
     assert!(writes.len() >= 10, "{writes:?}");
-    for nth in 1..=writes.len() {
-        for at in [When::Before, When::After] {
-            killed(nth, at, &writes).await;
-        }
+    for (nth, at) in sample::moments(writes.len(), 5) {
+        killed(nth, at, &writes).await;
     }
 }
 

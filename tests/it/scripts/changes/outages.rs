@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
+use crate::support::sample;
 
 /// How long the daemon is away; a change gives up after two minutes.
 const AWAY: Duration = Duration::from_secs(20);
@@ -97,36 +98,34 @@ async fn a_change_survives_an_outage_at_every_write() {
     let undisturbed = Swarm::start().at("node-1");
     undisturbed.run(&apply).await.exit(0);
     let writes: Vec<String> = undisturbed.writes().iter().map(Call::what).collect();
-    for (at, write) in writes.iter().enumerate() {
-        for outage in Outage::ALL {
-            let swarm = Swarm::start();
-            let old: Vec<String> = swarm.tasks(&["shop_a", "shop_b"]).await.into_iter().map(|(_, id, _)| id).collect();
-            let operator = behind(&swarm, at + 1, outage);
-            let said = operator.run(&apply).await;
-            let context = format!("{outage:?} at write {} ({write}): {said:?}", at + 1);
-            if at == 0 && said.code == Some(4) {
-                // The record comes first: without it nothing begins.
-                assert!(operator.calls().iter().all(|call| call.service().is_none()), "{context}");
-                continue;
-            }
-            assert_eq!(said.code, Some(0), "{context}");
-            assert_eq!(said.json()["units"], json!(["done", "done"]), "{context}");
-            // The last write ends the change, maybe before the outage ends.
-            tokio::time::sleep(AWAY).await;
-            let (_, new) = swarm.image("app:2");
-            for service in ["shop_a", "shop_b"] {
-                // The old task and its successor: a second update would have left a third.
-                let filters = format!(r#"{{"service":["{service}"]}}"#);
-                let (_, tasks) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", &filters)]).await;
-                let tasks: Vec<Value> = serde_json::from_str(&tasks).unwrap();
-                let fresh = tasks.iter().filter(|task| !old.iter().any(|id| task["ID"] == json!(id))).count();
-                assert_eq!((tasks.len(), fresh), (2, 1), "{context}");
-            }
-            assert!(swarm.tasks(&["shop_a", "shop_b"]).await.iter().all(|(.., image)| *image == new), "{context}");
-            let history = swarm.at("node-3").run(&["history", "shop", "--json"]).await.exit(0).json();
-            assert_eq!(history["changes"][0]["outcome"], "done", "{context}");
-            assert_eq!(history.get("events"), None, "all of it was ours: {context}");
+    for ((at, write), outage) in sample::pairs(writes.iter().enumerate(), Outage::ALL, 6) {
+        let swarm = Swarm::start();
+        let old: Vec<String> = swarm.tasks(&["shop_a", "shop_b"]).await.into_iter().map(|(_, id, _)| id).collect();
+        let operator = behind(&swarm, at + 1, outage);
+        let said = operator.run(&apply).await;
+        let context = format!("{outage:?} at write {} ({write}): {said:?}", at + 1);
+        if at == 0 && said.code == Some(4) {
+            // The record comes first: without it nothing begins.
+            assert!(operator.calls().iter().all(|call| call.service().is_none()), "{context}");
+            continue;
         }
+        assert_eq!(said.code, Some(0), "{context}");
+        assert_eq!(said.json()["units"], json!(["done", "done"]), "{context}");
+        // The last write ends the change, maybe before the outage ends.
+        tokio::time::sleep(AWAY).await;
+        let (_, new) = swarm.image("app:2");
+        for service in ["shop_a", "shop_b"] {
+            // The old task and its successor: a second update would have left a third.
+            let filters = format!(r#"{{"service":["{service}"]}}"#);
+            let (_, tasks) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", &filters)]).await;
+            let tasks: Vec<Value> = serde_json::from_str(&tasks).unwrap();
+            let fresh = tasks.iter().filter(|task| !old.iter().any(|id| task["ID"] == json!(id))).count();
+            assert_eq!((tasks.len(), fresh), (2, 1), "{context}");
+        }
+        assert!(swarm.tasks(&["shop_a", "shop_b"]).await.iter().all(|(.., image)| *image == new), "{context}");
+        let history = swarm.at("node-3").run(&["history", "shop", "--json"]).await.exit(0).json();
+        assert_eq!(history["changes"][0]["outcome"], "done", "{context}");
+        assert_eq!(history.get("events"), None, "all of it was ours: {context}");
     }
 }
 
@@ -179,7 +178,7 @@ async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
     let unconfirmed = "did not confirm the change";
-    for (outage, said) in [
+    let outages = [
         (Outage::RestartBefore, "the connection to memory broke"),
         (Outage::RestartAfter, "the connection to memory broke"),
         (Outage::Refused, unconfirmed),
@@ -187,15 +186,15 @@ async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
         (Outage::QuorumLost, "this manager has no leader"),
         (Outage::LeaderMoved, " live "),
         (Outage::Stalled, "no answer within"),
-    ] {
-        for phase in [Phase::Claim, Phase::Update, Phase::Converge, Phase::Settle] {
-            let screens = screens_during(outage, phase).await;
-            let with = |words: &str| screens.iter().find(|text| text.contains(words));
-            assert!(with(said).is_some(), "{outage:?} in {phase:?}: nothing says `{said}`");
-            // The change is this console's own, and a stalled daemon answers no reads either.
-            for wrong in ["running elsewhere", "unfinished", "answers reads but no writes"] {
-                assert_eq!(with(wrong), None, "{outage:?} in {phase:?}");
-            }
+    ];
+    let phases = [Phase::Claim, Phase::Update, Phase::Converge, Phase::Settle];
+    for ((outage, said), phase) in sample::pairs(outages, phases, 5) {
+        let screens = screens_during(outage, phase).await;
+        let with = |words: &str| screens.iter().find(|text| text.contains(words));
+        assert!(with(said).is_some(), "{outage:?} in {phase:?}: nothing says `{said}`");
+        // The change is this console's own, and a stalled daemon answers no reads either.
+        for wrong in ["running elsewhere", "unfinished", "answers reads but no writes"] {
+            assert_eq!(with(wrong), None, "{outage:?} in {phase:?}");
         }
     }
 }

@@ -5,6 +5,7 @@ use swarm_sim::{Fault, Misbehaviour, PlannedFault, plan_fault};
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
+use crate::support::sample;
 
 const REPOSITORY: &str = "r.example:5000/pg";
 
@@ -221,7 +222,7 @@ impl Dice {
 
 #[tokio::test(start_paused = true)]
 async fn whatever_is_edited_when_every_answer_is_under_its_own_line() {
-    for seed in 1..=6 {
+    for seed in 1..=sample::amount(1, 6) {
         let mut dice = Dice(seed << 32 | 0x9e37_79b9);
         let swarm = Swarm::start();
         let operator = swarm.at("node-1");

@@ -1,6 +1,7 @@
 //! Pins through the simulated control plane of pgEdge, which is found from its service.
 
 use super::*;
+use crate::support::sample;
 
 const OLD: &str = "17.9-spock5.0.6-standard-2";
 const NEW: &str = "17.10-spock5.0.10-standard-1";
@@ -242,9 +243,7 @@ async fn a_spec_that_changed_meanwhile_is_not_overwritten() {
 async fn killed_at_every_write() {
     let (own, whole) = (image(OWN), operator("v0.10.0", ""));
     apply(&whole, &["--pin", &own]).await.exit(0);
-    for (nth, at) in
-        (1..=whole.writes().len()).flat_map(|nth| [(nth, When::Before), (nth, When::After)]).step_by(stride().min(3))
-    {
+    for (nth, at) in sample::moments(whole.writes().len(), 7) {
         let first =
             operator_behind(
                 "v0.10.0",

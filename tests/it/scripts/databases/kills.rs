@@ -1,6 +1,7 @@
-//! Kills before and after each write of a change of a Patroni cluster: every eleventh, or all with `PINNACE_STOPS=all`.
+//! Kills before and after each write of a change of a Patroni cluster.
 
 use super::*;
+use crate::support::sample;
 
 fn killed_at(swarm: &Swarm, nth: usize, at: When) -> Operator {
     swarm.behind("node-1", move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass })
@@ -13,8 +14,7 @@ async fn killed_at_every_write() {
         let operator = stack(reach).led_by(1).at("node-1");
         pin(&operator, "apply", tag, &options).await.exit(code);
         let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
-        for (nth, at) in (1..=writes.len()).flat_map(|nth| [(nth, When::Before), (nth, When::After)]).step_by(stride())
-        {
+        for (nth, at) in sample::moments(writes.len(), 23) {
             let swarm = stack(reach).led_by(1);
             assert_eq!(pin(&killed_at(&swarm, nth, at), "apply", tag, &options).await.code, None);
             let second = swarm.at("node-1");

@@ -146,8 +146,3 @@ pub(super) async fn resume(operator: &Operator, group: &str, options: &[&str]) -
 pub(super) fn says(said: &Said, text: &str) {
     assert!(said.out.contains(text) || said.err.contains(text), "no `{text}` in:\n{}{}", said.out, said.err);
 }
-
-/// Returns how many kills there are for each one that is tried.
-pub(super) fn stride() -> usize {
-    if std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all") { 1 } else { 11 }
-}

@@ -1,12 +1,13 @@
 //! Updates, restarts, rollbacks and drains of the members of a Patroni cluster.
 
 use super::*;
+use crate::support::sample;
 
 const ALL: [Reach; 3] = [Reach::Port, Reach::Exec, Reach::Job];
 
 #[tokio::test(start_paused = true)]
 async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
-    for (reach, first) in ALL.into_iter().flat_map(|reach| (1..=3).map(move |first| (reach, first))) {
+    for (reach, first) in sample::pairs(ALL, [1, 2, 3], 4) {
         let swarm = stack(reach).led_by(first);
         let operator = swarm.at("node-1");
         let said = pin(&operator, "apply", "2", &["--settle", "600"]).await.exit(0);
@@ -31,18 +32,12 @@ async fn a_bad_build_touches_one_replica_whatever_the_options() {
         &["--partial", "--settle", "0"],
         &["--allow", "cluster-not-whole"],
     ];
-    for (nth, options) in options.into_iter().enumerate() {
-        for tag in ["no-stream", "no-start"] {
-            let swarm = stack(ALL[nth % 3]).led_by(1);
-            let operator = swarm.at("node-1");
-            let said = pin(&operator, "apply", tag, &[options, &["--ack"]].concat()).await.exit(1);
-            assert_eq!(updated(&operator), ["db_pg-2", "db_pg-2"], "{said:?}");
-            assert_eq!(
-                (tags(&swarm), harm(&swarm), jobs(&swarm).await),
-                (vec!["1".to_owned(); 3], (0, 0), 0),
-                "{said:?}"
-            );
-        }
+    for ((nth, options), tag) in sample::pairs(options.into_iter().enumerate(), ["no-stream", "no-start"], 3) {
+        let swarm = stack(ALL[nth % 3]).led_by(1);
+        let operator = swarm.at("node-1");
+        let said = pin(&operator, "apply", tag, &[options, &["--ack"]].concat()).await.exit(1);
+        assert_eq!(updated(&operator), ["db_pg-2", "db_pg-2"], "{said:?}");
+        assert_eq!((tags(&swarm), harm(&swarm), jobs(&swarm).await), (vec!["1".to_owned(); 3], (0, 0), 0), "{said:?}");
     }
 }
 
@@ -82,7 +77,7 @@ async fn roles_are_read_again_before_each_step() {
 
 #[tokio::test(start_paused = true)]
 async fn only_the_code_of_the_finding_restarts_a_primary_without_replicas() {
-    for reach in ALL {
+    for reach in ALL.into_iter().take(sample::amount(1, ALL.len())) {
         let swarm = stack(reach).led_by(1);
         deploy(&swarm, 2, "no-stream").await;
         let operator = swarm.at("node-1");

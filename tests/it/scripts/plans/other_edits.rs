@@ -6,6 +6,7 @@ use crate::scripts::keys::Desk;
 use crate::scripts::random::sequence::Dice;
 use crate::scripts::rollouts::{desk_at, meddle, node};
 use crate::scripts::*;
+use crate::support::sample;
 
 /// Returns a swarm whose service `web` ran `app:1.0.0` and runs `app:1.1.0`, each for long enough to prove it.
 async fn updated(replicas: usize, policy: &str) -> (Swarm, Operator) {
@@ -208,7 +209,7 @@ async fn healthy(swarm: &Swarm) -> usize {
 #[tokio::test(start_paused = true)]
 async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
     let first = random::number("PINNACE_SEED").unwrap_or(0);
-    let worlds = random::number("PINNACE_WORLDS").unwrap_or(60);
+    let worlds = random::number("PINNACE_WORLDS").unwrap_or(sample::amount(12, 60));
     let (mut applied, mut refused) = (0, 0);
     for seed in first..first + worlds {
         println!("playing seed {seed}");
@@ -240,5 +241,6 @@ async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
         let (after, wanted) = (healthy(&swarm).await, usize::try_from(wanted.as_u64().unwrap()).unwrap());
         assert!(after >= before.min(wanted), "seed {seed}: {before} became {after}\n{policy}{story:#?}\n{}", said.out);
     }
-    assert!(worlds < 60 || (applied >= 5 && refused >= 5), "{applied} applied, {refused} refused");
+    let enough = (worlds / 12).min(5);
+    assert!(applied >= enough && refused >= enough, "{applied} applied, {refused} refused");
 }

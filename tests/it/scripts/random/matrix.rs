@@ -1,9 +1,10 @@
 //! Every write of a change of three services: cut before it, cut after it, or delayed; the program is killed, or
-//! frozen and continued later; another manager continues the change or rolls it back. Every second case runs, so that each pair
-//! of these occurs; `PINNACE_STOPS=all` runs all of them.
+//! frozen and continued later; another manager continues the change or rolls it back. A write has twelve cases, so
+//! the sample of every eleventh has each write, and each kind of case.
 
 use super::faulty_connection::Armed;
 use super::*;
+use crate::support::sample;
 
 /// A case: the write, its fault, the end of the program, and the choice of the other manager.
 #[derive(Clone, Copy, Debug)]
@@ -102,7 +103,6 @@ fn every_write_of_three_units() {
     let paused = || tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     let writes = paused().block_on(writes());
     assert!(writes >= 12, "{writes}");
-    let has_all = std::env::var("PINNACE_STOPS").is_ok_and(|value| value == "all");
     let mut cases = Vec::new();
     for nth in 1..=writes {
         for fault in [Fault::Cut, Fault::Lost, Fault::Late] {
@@ -113,12 +113,7 @@ fn every_write_of_three_units() {
             }
         }
     }
-    let sum = |case: &Case| {
-        let fault = [Fault::Cut, Fault::Lost, Fault::Late].iter().position(|fault| *fault == case.fault).unwrap();
-        let end = usize::from(case.end == Fault::Freeze) + usize::from(case.choice == "--roll-back");
-        usize::try_from(case.nth).unwrap() + fault + end
-    };
-    cases.retain(|case| has_all || sum(case).is_multiple_of(2));
+    let cases: Vec<Case> = cases.into_iter().step_by(sample::amount(11, 1)).collect();
     let (next, told, wrong) = (AtomicU64::new(0), Mutex::new(BTreeMap::new()), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {
         for _ in 0..2 {

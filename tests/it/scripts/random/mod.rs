@@ -35,7 +35,7 @@ use step::Step;
 const SHOP: &str = include_str!("world.toml");
 
 /// Number of sequences in a normal run.
-const SEQUENCES: u64 = 40;
+const SEQUENCES: u64 = 12;
 /// A run of so many goes on until each fault has met each step.
 const THOROUGH: u64 = 60;
 

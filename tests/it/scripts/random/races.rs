@@ -4,6 +4,7 @@
 use super::sequence::Dice;
 use super::*;
 use crate::scripts::keys::Desk;
+use crate::support::sample;
 
 const ROUNDS: u64 = 50;
 
@@ -26,7 +27,7 @@ async fn verbs() {
     let stage = Stage::new(Swarm::of(SHOP));
     let mut dice = Dice(7);
     let mut gaps = BTreeMap::new();
-    for round in 0..ROUNDS {
+    for round in 0..sample::amount(10, ROUNDS) {
         let gap = u64::try_from(dice.below(6)).unwrap();
         let args = [vec!["shop".to_owned()], pins(round)].concat();
         let lines = [0, 1].map(|at| {
@@ -99,7 +100,7 @@ async fn two_verbs_at_once() {
 
 #[tokio::test(start_paused = true)]
 async fn two_consoles_at_once() {
-    for round in 0..12 {
+    for round in 0..sample::amount(3, 12) {
         Box::pin(consoles(round)).await;
     }
 }

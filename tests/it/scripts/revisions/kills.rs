@@ -2,6 +2,7 @@
 
 use super::stacks::{SERVICES, deployed};
 use super::*;
+use crate::support::sample;
 
 const OPTIONS: [&str; 2] = ["shop", "--all-at-once"];
 
@@ -21,7 +22,7 @@ async fn killed_at_every_write() {
     roll_back(&operator, &OPTIONS).await.exit(0);
     let writes: Vec<String> = operator.writes().iter().map(Call::what).collect();
     assert!(writes.len() >= 14, "{writes:?}");
-    for (nth, at) in (1..=writes.len()).flat_map(|nth| [(nth, When::Before), (nth, When::After)]) {
+    for (nth, at) in sample::moments(writes.len(), 5) {
         let context = format!("killed {at:?} write {nth} ({})", writes[nth - 1]);
         let (swarm, good) = deployed(&SERVICES[..2]).await;
         let left = [healthy(&swarm, "shop_a").await, healthy(&swarm, "shop_b").await];

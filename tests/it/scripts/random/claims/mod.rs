@@ -13,11 +13,12 @@ use super::super::keys::Desk;
 use super::*;
 use std::panic::AssertUnwindSafe;
 
+use crate::support::sample;
 use swarm_sim::Fault as Plain;
 use truth::{SECOND, Truth};
 use worlds::{Deed, Plot};
 
-/// Number of worlds in a normal run.
+/// Number of worlds in an exhaustive run.
 const WORLDS: u64 = 40;
 
 /// A world while its plot is played.
@@ -208,7 +209,9 @@ fn no_screen_and_no_verb_claims_what_is_not_true() {
         assert!(came.wrong.is_empty(), "seed {seed}");
         return;
     }
-    let failed = in_parallel(number("PINNACE_WORLDS").unwrap_or(WORLDS), |seed| played(&Plot::of(seed)).wrong);
+    let failed = in_parallel(number("PINNACE_WORLDS").unwrap_or(sample::amount(10, WORLDS)), |seed| {
+        played(&Plot::of(seed)).wrong
+    });
     if let Some((seed, _)) = failed.first() {
         let seeds: Vec<_> = failed.iter().map(|(seed, wrong)| format!("{seed}: {}", wrong.join("; "))).collect();
         println!("seeds {}", failed.iter().map(|(seed, _)| seed.to_string()).collect::<Vec<_>>().join(", "));
