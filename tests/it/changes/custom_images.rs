@@ -160,7 +160,7 @@ fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
 
 /// Case 2: a missing image is refused with one finding; if another client deployed it, a single step rolls back.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_that_is_not_there_is_refused_and_undone() {
     let script = Script::start();
     let image = format!("{}:my-custom-image", script.repository);
@@ -191,7 +191,7 @@ fn an_image_that_is_not_there_is_refused_and_undone() {
 
 /// Case 3: one image for the database and one for its db node. The latter counts, and only it has to exist.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_db_nodes_image_wins() {
     let script = Script::start();
     let (db, node) = (format!("{}:db-level-image", script.repository), script.push("node-level-image"));
@@ -217,7 +217,7 @@ fn the_db_nodes_image_wins() {
 
 /// Case 5: an update drops a failing image; the services fall back to the manifest's image in place, as planned.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn dropping_a_failing_image_mends_the_services_in_place() {
     let script = Script::start();
     let custom = script.push("my-custom-image");

@@ -6,7 +6,7 @@ use crate::lab::{Group, Lab, Program, instance, part};
 use crate::support::proxy::{Act, Proxy, When};
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_database_whose_new_image_exits() {
     let lab = Lab::get();
     let (old, bad) = (lab.push("it/exits/pg:1", "sleep", &[]), lab.push("it/exits/pg:2", "exit:3", &[]));
@@ -98,7 +98,7 @@ fn overtaken(lab: &Lab, second: bool) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_service_that_somebody_changes_meanwhile() {
     let lab = Lab::get();
     std::thread::scope(|scope| {
@@ -110,7 +110,7 @@ fn a_service_that_somebody_changes_meanwhile() {
 /// Checks that a second operator learns whose change is running, and that a signal finishes the
 /// current unit and leaves the rest.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn one_change_at_a_time_and_a_signal_leaves_it_resumable() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/busy/app:1", "sleep", &[]), lab.push("it/busy/app:2", "healthy-after:2", &[]));

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Program, Running, name};
+use crate::lab::{Group, Lab, Program, Running, name};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
 /// A stack of `tests/lab/patroni.py`.
@@ -14,12 +14,14 @@ struct Stack {
     name: String,
     /// The references of the builds.
     images: Value,
+    keeper: Option<Group>,
 }
 
 impl Stack {
-    fn up(options: &[&str]) -> Self {
-        let mut stack = Self { name: name("pg"), images: Value::Null };
+    fn up(lab: &Lab, options: &[&str]) -> Self {
+        let mut stack = Self { name: name("pg"), images: Value::Null, keeper: None };
         stack.images = stack.tool("up", &[options, &["--env", "LOOP_WAIT=3"]].concat());
+        stack.keeper = Some(Group::keeping_network(lab, &format!("{}_net", stack.name)));
         stack
     }
 
@@ -77,24 +79,30 @@ impl Stack {
 
 impl Drop for Stack {
     fn drop(&mut self) {
+        self.keeper = None;
         let _ = self.command("down").output();
     }
 }
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_good_build_and_one_that_cannot_stream() {
+fn a_good_build_loses_no_row() {
     let lab = Lab::get();
-    let stack = Stack::up(&[]);
-    stack.takes(&lab, "v2");
-    stack.refuses(&lab, "no-stream");
+    Stack::up(&lab, &[]).takes(&lab, "v2");
+}
+
+#[test]
+#[ignore = "belongs to `tests/run lab-more`"]
+fn a_build_that_cannot_stream_touches_one_replica() {
+    let lab = Lab::get();
+    Stack::up(&lab, &[]).refuses(&lab, "no-stream");
 }
 
 #[test]
 #[ignore = "belongs to `tests/run patroni`"]
 fn each_first_primary_and_a_build_that_cannot_start() {
     let lab = Lab::get();
-    let stack = Stack::up(&["--port", "18008"]);
+    let stack = Stack::up(&lab, &["--port", "18008"]);
     for (primary, build) in [("1", "v2"), ("2", "v1"), ("3", "v2")] {
         stack.tool("lead", &[primary]);
         stack.takes(&lab, build);
@@ -106,7 +114,7 @@ fn each_first_primary_and_a_build_that_cannot_start() {
 #[ignore = "belongs to `tests/run patroni`"]
 fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
     let lab = Lab::get();
-    let stack = Stack::up(&["--patroni-4", "--away", "--password", "--no-health", "--env", "SYNCHRONOUS=true"]);
+    let stack = Stack::up(&lab, &["--patroni-4", "--away", "--password", "--no-health", "--env", "SYNCHRONOUS=true"]);
     stack.takes(&lab, "v2");
     stack.refuses(&lab, "no-stream");
     stack.refuses(&lab, "no-start");
@@ -117,7 +125,7 @@ fn patroni_4_by_jobs_with_a_password_and_no_health_check() {
 #[ignore = "belongs to `tests/run patroni`"]
 fn killed_at_each_step() {
     let lab = Lab::get();
-    let stack = Stack::up(&["--away", "--no-health"]);
+    let stack = Stack::up(&lab, &["--away", "--no-health"]);
     for (step, build) in ["v2", "v1", "v2", "v1"].into_iter().enumerate() {
         let steps = std::sync::atomic::AtomicUsize::new(0);
         let proxy = Proxy::new(&lab.socket(1), move |call, when| {

@@ -16,7 +16,7 @@ fn logged_in(lab: &Lab, node: usize) -> Program {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
     let lab = Lab::get();
     let open = lab.push("it/ways/open:1", "sleep", &[]);
@@ -44,7 +44,7 @@ fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn start_first_keeps_the_old_tasks_until_the_new_ones_serve() {
     let lab = Lab::get();
     let old = lab.push("it/ways/old:1", "sleep", &[]);

@@ -95,7 +95,7 @@ fn outline(program: &Program, group: &str) -> Vec<(String, String, String, Vec<S
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_database_member_goes_to_a_new_image_and_back() {
     let lab = Lab::get();
     let old = lab.push("it/back/pg:1", "sleep", &[]);

@@ -54,7 +54,7 @@ fn up_down_to_zero_and_back() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn not_during_a_paused_rollout() {
     let lab = Lab::get();
     let (good, bad) = (lab.push("it/scaling/app:1", "sleep", &[]), lab.push("it/scaling/app:2", "exit:3", &[]));

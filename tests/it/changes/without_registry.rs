@@ -36,7 +36,7 @@ fn a_digest_that_ran_comes_back_while_its_registry_is_stopped() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn drift_by_docker_service_update_is_flagged() {
     let lab = Lab::get();
     let image = |nth: &str| lab.push(&format!("it/drift/pg:{nth}"), "sleep", &["--label", &format!("nth={nth}")]);
@@ -74,7 +74,7 @@ fn docker(lab: &Lab, line: &str) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn images_that_were_built_on_the_node_are_pinned_restarted_and_restored() {
     let lab = Lab::get();
     let built = |tag: &str| format!("{}/it/built:{tag}", lab.registry);
@@ -107,7 +107,7 @@ fn images_that_were_built_on_the_node_are_pinned_restarted_and_restored() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
     let lab = Lab::get();
     let path = format!("{}/it/{}", lab.auth_registry, crate::lab::name("expired"));

@@ -55,7 +55,7 @@ fn state(lab: &Lab, group: &Group) -> String {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn one_that_runs_a_while_and_ends_again_is_looping() {
     let lab = Lab::get();
     let restart = json!({"Condition": "any", "Delay": 500_000_000});

@@ -206,7 +206,7 @@ fn logs_and_calls_share_four_channels() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_lost_connection_loses_no_change() {
     let lab = Lab::get();
     let hosts = SshHosts::start(&lab, 32);

@@ -41,7 +41,7 @@ fn the_whole_workflow_over_tls() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn the_whole_workflow_over_tcp() {
     let lab = Lab::get();
     let variables = engine(&lab, PLAIN, "");

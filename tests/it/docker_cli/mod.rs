@@ -228,13 +228,13 @@ async fn relay(mut client: UnixStream, mut engine: DuplexStream) -> std::io::Res
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_good_image_and_back() {
     hold("good", &scripts::good);
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_bad_image_that_pauses() {
     hold("pauses", &scripts::pauses);
 }
@@ -246,7 +246,7 @@ fn a_bad_image_that_is_rolled_back() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_that_is_not_there() {
     hold("missing", &scripts::missing);
 }

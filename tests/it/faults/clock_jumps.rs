@@ -58,7 +58,7 @@ fn long_ages(text: &str) -> Vec<&str> {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
     let lab = Lab::get();
     let folder = tempfile::tempdir().unwrap();

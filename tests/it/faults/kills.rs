@@ -226,7 +226,7 @@ fn killed_at_every_write() {
 /// Checks that a change survives when every other request or answer is lost: the program
 /// reads the state and continues.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn cut_off_at_every_other_write() {
     let lab = Lab::get();
     let images = Images { old: lab.push("it/cuts/app:1", "sleep", &[]), new: lab.push("it/cuts/app:2", "sleep", &[]) };

@@ -86,7 +86,7 @@ fn round(lab: &Lab, group: &Group, at: usize, images: &[Image; 2]) -> (Option<Du
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn two_programs_claim_at_once() {
     let lab = Lab::get();
     let images = ["1", "2"].map(|tag| lab.push(&format!("it/races/app:{tag}"), "sleep", &[]));

@@ -90,7 +90,7 @@ async fn a_real_registry_with_a_password() {
 
 /// Two hundred lookups at once all get their answer, from the registry and again with a warm cache.
 #[tokio::test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 async fn two_hundred_tags() {
     let host = Lab::get().registry;
     // Each image has its own digest, so that each one is fetched.

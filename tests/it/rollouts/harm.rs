@@ -41,7 +41,7 @@ fn a_start_first_database_gets_one_server_at_a_time() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn docker_waits_only_a_minute_for_a_database_to_stop() {
     let lab = Lab::get();
     let image = lab.push("it/slow-stop/postgres:16.3", "sleep", &[]);

@@ -223,7 +223,7 @@ fn is_back_all(lab: &Lab, group: &Group, before: &str) {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn what_the_command_line_did_goes_back() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/rollouts/app:16", "sleep", &[]), lab.push("it/rollouts/app:17", "sleep", &[]));

@@ -110,7 +110,7 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
 
 /// Checks that a change continues when the terminal accepts no output: a dead connection, or a closed laptop.
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_terminal_that_nobody_reads_holds_no_change_up() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/unread/app:1", "sleep", &[]), lab.push("it/unread/app:2", "sleep", &[]));
@@ -147,7 +147,7 @@ fn a_terminal_that_nobody_reads_holds_no_change_up() {
 }
 
 #[test]
-#[ignore = "needs the lab"]
+#[ignore = "belongs to `tests/run lab-more`"]
 fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
     let lab = Lab::get();
     let (old, new) = (lab.push("it/hangup/pg:1", "sleep", &[]), lab.push("it/hangup/pg:2", "sleep", &[]));

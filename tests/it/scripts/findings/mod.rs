@@ -301,6 +301,7 @@ fn no_finding_is_left_out() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "belongs to `tests/run exhaustive`"]
 async fn a_change_too_large_for_the_journal_is_told_before() {
     use std::fmt::Write as _;
     // With long names a few services make a large record.

@@ -312,6 +312,7 @@ async fn press_keys(read_only: bool, seed: u64, count: u32) -> (Operator, Vec<St
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "belongs to `tests/run exhaustive`"]
 async fn no_key_changes_anything() {
     let (operator, changes) = press_keys(true, 1, 3000).await;
     assert_eq!(changes, Vec::<String>::new());
