@@ -306,8 +306,14 @@ impl ServiceObservation<'_> {
     /// Describes how an engine ended a task by itself; `None` if the task ended otherwise.
     pub(crate) fn engine_fault(&self, task: &Task) -> Option<String> {
         let host = self.host(task);
-        if self.ended_with_its_engine(task) || (task.was_interrupted() && task.lost_its_container()) {
+        if task.was_interrupted() && task.lost_its_container() {
             return Some(format!("the engine on {host} restarted, which ended a task there"));
+        }
+        if self.ended_with_its_engine(task) {
+            return Some(format!(
+                "a task on {host} was killed, possibly because its engine restarted ({})",
+                task.error
+            ));
         }
         let fault = "`context canceled`, a fault of the engine and not of the image";
         task.was_interrupted().then(|| format!("{host} broke off the start of a task itself ({fault})"))
@@ -320,8 +326,12 @@ impl ServiceObservation<'_> {
         self.killed_by_restart(task).zip(first).is_some_and(|(at, first)| at.since(first) <= TOGETHER)
     }
 
-    /// Returns when a new task was killed, if its engine connected to the managers at about that time.
+    /// Returns when a new task was killed, if its node was written at about that time. An engine that connects causes such a
+    /// write, but so do overlay networks and labels, so a cause that the task's error names comes first.
     fn killed_by_restart(&self, task: &Task) -> Option<Time> {
+        if task.error.contains("unhealthy") || task.error.contains("OOM") {
+            return None;
+        }
         let at = task.since.filter(|_| task.state == TaskState::Failed && self.is_new(task))?;
         let connected = self.node(task)?.written?;
         let is_killed = task.exit_code.is_some_and(|code| STOPPED.contains(&code));

@@ -427,6 +427,23 @@ mod tests {
     }
 
     #[test]
+    fn a_write_of_its_node_does_not_excuse_a_task_whose_error_names_the_cause() {
+        for (code, cause) in [
+            (137, "dockerexec: unhealthy container"),
+            (143, "dockerexec: unhealthy container"),
+            (137, "container init was OOM-killed"),
+        ] {
+            let mut killed = task("x", NEW, TaskState::Failed, 40);
+            killed.exit_code = Some(code);
+            killed.error = format!("task: non-zero exit ({code}): {cause}").as_str().into();
+            killed.since = Some(sample::NOW);
+            let scene = Scene::of(Some(UpdateState::Updating), vec![up()[0].clone(), killed]);
+            let why = scene.with(|scene| scene.nodes[0].written = Some(sample::NOW)).fails();
+            assert!(why.contains(cause) && !why.contains("restarted"), "{why}");
+        }
+    }
+
+    #[test]
     fn a_restarted_engine_says_nothing_about_the_image() {
         let killed = |id: &str, ago: i64| {
             let mut task = task(id, NEW, TaskState::Failed, 40);
