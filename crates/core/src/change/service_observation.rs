@@ -332,8 +332,12 @@ impl ServiceObservation<'_> {
         if task.error.contains("unhealthy") || task.error.contains("OOM") {
             return None;
         }
+        // Without a successor, the step would wait for ever while the service is down.
+        if self.service.restart == RestartCondition::None {
+            return None;
+        }
         let at = task.since.filter(|_| task.state == TaskState::Failed && self.is_new(task))?;
-        let connected = self.node(task)?.written?;
+        let connected = self.node(task)?.written.filter(|written| Some(*written) > task.created)?;
         let is_killed = task.exit_code.is_some_and(|code| STOPPED.contains(&code));
         (is_killed && at.since(connected).max(connected.since(at)) <= TOGETHER).then_some(at)
     }

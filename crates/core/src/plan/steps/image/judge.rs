@@ -458,6 +458,10 @@ mod tests {
         assert!(alone().fails().contains("137"), "out of memory, as far as is known");
         assert_eq!(alone().with(connected(21)).waits().0, "1 of 2 tasks run as planned");
         assert!(alone().with(connected(50)).fails().contains("137"), "it connected long before");
+        let early = scene(vec![up()[0].clone(), killed("x", 36)]).with(connected(42));
+        assert!(early.fails().contains("137"), "the node was written before the task existed");
+        let last = alone().with(connected(21)).with(|scene| scene.service.restart = RestartCondition::None);
+        assert!(last.fails().contains("137"), "no task follows it");
         let again = scene(vec![killed("x", 35), killed("y", 20)]).with(connected(26));
         assert!(again.fails().contains("137"), "the image may bring the engine down");
         let mut lost = killed("x", 20);
