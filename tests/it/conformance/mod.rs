@@ -136,6 +136,7 @@ async fn play(lab: std::sync::Arc<setup::LabTarget>, name: &'static str, script:
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the spare lab"]
 async fn the_lab_conforms() {
+    assert!(scenarios().into_keys().any(chosen), "PINNACE_SCENARIO is part of no scenario's name");
     let spare = crate::lab::SpareLab::take();
     let lab = std::sync::Arc::new(setup::LabTarget::of(spare.lab.clone()));
     let chosen = scenarios().into_iter().filter(|(name, _)| chosen(name));

@@ -242,13 +242,14 @@ fn cut_off_at_every_other_write() {
                 });
                 let code = apply(&proxy, &group, images);
                 let did = proxy.writes().iter().map(Call::what).collect::<Vec<_>>();
-                if code == Some(4) || code == Some(3) {
+                // The first write is the record, without which nothing begins.
+                if cut == When::Before && odd == 1 {
+                    assert_eq!(code, Some(4), "{did:#?}");
                     assert!(landed(&proxy.calls()).is_empty() && group.specs() == specs, "{did:#?}");
-                    println!("cut {cut:?} {odd}: not started: {did:?}");
-                    return;
+                } else {
+                    assert_eq!(code, Some(0), "cut {cut:?} {odd}: {did:#?}");
+                    end(lab, &group, images, &specs, &landed(&proxy.calls()), "done");
                 }
-                assert_eq!(code, Some(0), "cut {cut:?} {odd}: {did:#?}");
-                end(lab, &group, images, &specs, &landed(&proxy.calls()), "done");
             });
         }
     });

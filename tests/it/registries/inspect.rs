@@ -222,13 +222,11 @@ async fn what_cannot_be_told_ends_with_its_reason() {
 /// plain HTTP, as an engine would do.
 #[tokio::test]
 async fn without_any_engine_the_program_asks_the_registry() {
-    let listener = tokio::net::TcpListener::bind("0.0.0.0:0").await.unwrap();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let host = format!("127.0.0.1:{port}");
-    // The machine's own network address: without an engine plain HTTP is not assumed for it. No data is sent.
-    let probe = std::net::UdpSocket::bind("0.0.0.0:0").unwrap();
-    let networked = probe.connect("192.0.2.1:9").is_ok();
-    let other = format!("{}:{port}", probe.local_addr().unwrap().ip());
+    // This reaches the same machine, but is no loopback address: without an engine, plain HTTP is not assumed for it.
+    let other = format!("0.0.0.0:{port}");
     let of = |host: &str| format!("[[image]]\nref = \"{host}/x-ext:1.0.0\"\n{EXTENSION}");
     let text = format!("[[node]]\nname = \"node-1\"\nmanager = true\n{}{}", of(&host), of(&other));
     let (world, _) = Scenario::read(&text).unwrap().world(parse_time("2026-11-20").unwrap()).unwrap();
@@ -265,10 +263,6 @@ async fn without_any_engine_the_program_asks_the_registry() {
         (&other, &[], "", 1, hint.as_str()),
         (&other, &["--plain-http", &other], "", 0, "OCI index of 2 images"),
     ] {
-        if *host == other && !networked {
-            eprintln!("this machine is in no network: {args:?} is left out");
-            continue;
-        }
         let output = run(host, args, context).await.unwrap();
         let text = [output.stdout, output.stderr].map(|text| String::from_utf8(text).unwrap()).concat();
         assert_eq!(output.status.code(), Some(code), "{args:?} {context}: {text}");
