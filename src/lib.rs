@@ -6,5 +6,6 @@
 mod background_writer;
 pub mod cli;
 pub mod console;
+mod out;
 mod program_log;
 mod recorder;

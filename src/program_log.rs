@@ -14,10 +14,10 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::background_writer::BackgroundWriter;
-use crate::cli::Out;
 use crate::console::event_loop::MsgSender;
-use pinnace_core::finding::Severity;
-use pinnace_core::sanitize::{clean, cut};
+use crate::out::Out;
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::text::sanitize::{clean, cut};
 use pinnace_engine::clock::now;
 use pinnace_engine::private_files::private_file;
 use pinnace_engine::text_files::is_standard_stream;

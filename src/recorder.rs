@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 
 use pinnace_core::settings::{Settings, WriteProtection};
-use pinnace_core::world::World;
+use pinnace_core::swarm::world::World;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::watch::Follower;
 

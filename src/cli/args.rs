@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use super::help;
 use clap::{Arg, Args as ClapArgs, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use pinnace_core::change::Probe;
-use pinnace_core::finding::Code;
-use pinnace_core::logs::parse_seconds;
 use pinnace_core::plan::CareOptions;
+use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{GUESSES, PartChoice, RollbackOptions};
+use pinnace_core::swarm::logs::parse_seconds;
 
 /// Console for Docker Swarm images: pin, plan, apply, watch, roll back
 #[derive(Debug, Parser)]

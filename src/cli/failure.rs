@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-use super::out::Out;
-use pinnace_core::selector::NameMatchError;
+use crate::out::Out;
+use pinnace_core::swarm::selector::NameMatchError;
 use pinnace_engine::docker::DockerError;
 use pinnace_engine::execute::StartRefusal;
 

@@ -9,11 +9,11 @@ use tokio::time::{Instant, sleep_until};
 use super::args::Verb;
 use super::connect::clusters::ClusterChoice;
 use super::connect::session::CliContext;
-use super::out::{ClusterLines, MergedLine, Out};
 use super::several_clusters::{choose, exit_of, run_on_one, wants_json};
 use super::{Exit, Failure};
-use pinnace_core::logs::ReorderBuffer;
-use pinnace_core::sanitize::clean;
+use crate::out::{ClusterLines, MergedLine, Out};
+use pinnace_core::swarm::logs::ReorderBuffer;
+use pinnace_core::text::sanitize::clean;
 use pinnace_engine::clock::Clock;
 
 /// How often lines that waited for those of other clusters are printed.

@@ -15,17 +15,16 @@ mod docker_plugin;
 mod failure;
 mod help;
 mod merged_lines;
-mod out;
 mod several_clusters;
 
 use crate::console::ConsoleSetup;
+pub use crate::out::Out;
+use crate::out::standard_output;
 use crate::program_log::ProgramLog;
 use connect::config_files::settings;
 use connect::session::{CliContext, offset};
 use failure::usage;
 pub use failure::{Exit, Failure};
-pub use out::Out;
-use out::standard_output;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -10,7 +10,7 @@ use super::args::{JournalVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
 
 /// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.

@@ -6,10 +6,10 @@ use tokio::sync::mpsc;
 
 use super::cluster_task::ClusterTask;
 use super::messages::MsgSender;
-use pinnace_core::admission::Admitted;
 use pinnace_core::change::SentCommand;
-use pinnace_core::id::ChangeId;
-use pinnace_core::problem::Problem;
+use pinnace_core::change::admission::Admitted;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::problem::Problem;
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, execute};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;

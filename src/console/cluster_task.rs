@@ -12,9 +12,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
 use super::messages::{MsgSender, notice};
-use pinnace_core::finding::Severity;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::settings::WriteProtection;
-use pinnace_core::world::Observation;
+use pinnace_core::swarm::world::Observation;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::watch::{ClusterWatch, News};
 use pinnace_tui::model::clusters::ClusterId;

@@ -9,7 +9,7 @@ use rustix::process::{Signal, getpgid, getpgrp, getsid};
 use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 
-use pinnace_core::finding::Severity;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
 use pinnace_tui::app::State;

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
 use super::messages::{MsgSender, notice};
-use pinnace_core::finding::Severity;
+use pinnace_core::plan::finding::Severity;
 use pinnace_engine::private_files::{private_folder, read_own_text, replace};
 use pinnace_tui::app::remembered::RememberedLayout;
 use tokio::task::spawn_blocking;

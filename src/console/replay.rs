@@ -14,7 +14,7 @@ use super::screen_recording::ScreenRecording;
 use super::start::color_depth;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::msg::Msg;
 use tokio::task::spawn_blocking;

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use super::messages::{MsgSender, notice};
 use crate::background_writer::{BackgroundWriter, Unwritten};
-use pinnace_core::finding::Severity;
-use pinnace_core::size::size;
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use pinnace_engine::clock::now;
 use pinnace_engine::private_files::new_private_file;

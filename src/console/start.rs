@@ -14,8 +14,8 @@ use super::screen_recorder::ScreenRecorder;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
 use super::terminal_input::read_terminal;
 use crate::{program_log, recorder};
-use pinnace_core::finding::Severity;
-use pinnace_core::world::World;
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::world::World;
 use pinnace_engine::clock;
 use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_tui::app::State;
@@ -166,11 +166,11 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     drop(screen);
     let note = |line: &str| {
         if ended.is_ok() {
-            crate::cli::Out::Standard.note(line);
+            crate::out::Out::Standard.note(line);
         }
     };
     if let Some(path) = recorded {
-        note(&format!("play the recording with `pinnace replay {}`", pinnace_core::sanitize::quoted_path(&path)));
+        note(&format!("play the recording with `pinnace replay {}`", pinnace_core::text::sanitize::quoted_path(&path)));
     }
     finish_changes(effects, &mut state, (&messages, ended.is_ok()), note);
     // Drawing on a terminal that hung up fails; that is no fault of the console.

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use super::effects::EffectRunner;
 use super::messages::notice;
-use pinnace_core::finding::Severity;
-use pinnace_core::name_list::plural;
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::text::name_list::plural;
 use pinnace_engine::private_files::{private_folder, replace, safe_name};
 use pinnace_tui::msg::Msg;
 
@@ -30,7 +30,8 @@ impl EffectRunner {
         self.handle.spawn_blocking(move || {
             inbox.send(match save(state, "plans", &format!("{name}.json"), &text) {
                 Ok(path) => {
-                    let hint = format!("apply it with `pinnace apply {}`", pinnace_core::sanitize::quoted_path(&path));
+                    let hint =
+                        format!("apply it with `pinnace apply {}`", pinnace_core::text::sanitize::quoted_path(&path));
                     notice(Severity::Info, format!("plan saved to {}", path.display()), hint)
                 }
                 Err(error) => notice(Severity::Warning, format!("cannot save the plan: {error}"), String::new()),

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::image::Platform;
-use super::registry::{Fact, Facts, LookupError};
-use super::swarm::{
+use crate::image::registry::{Fact, Facts, LookupError};
+use crate::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, RestartCondition, Role, Service, ServiceMode,
     SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy,
 };
-use super::time::{ClockOffset, Time};
+use crate::time::{ClockOffset, Time};
 
 /// The moment at which the samples are taken: 2026-11-20T00:00:00Z.
 pub const NOW: Time = Time(1_795_132_800_000);

@@ -1,7 +1,7 @@
 //! The resolution of queries: the facts that a plan or a check needs, and the loop that plans until no query is
 //! left.
 
-use pinnace_core::checkup::Checkup;
+use pinnace_core::diagnosis::health_check::Checkup;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,17 +13,17 @@ use crate::credentials::Redacted;
 use crate::docker::DockerError;
 use crate::observe::histories_of;
 use crate::registry::{LayerLimits, RegistryClient};
-use pinnace_core::check;
 use pinnace_core::image::ImageRef;
-use pinnace_core::pins::PinDoc;
-use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, plan};
-use pinnace_core::registry::{
+use pinnace_core::image::registry::{
     Fact, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError, PackageList,
     ResolvedImage, Tags,
 };
-use pinnace_core::registry::{FactQuery, VersionManifest};
+use pinnace_core::image::registry::{FactQuery, VersionManifest};
+use pinnace_core::pins::PinDoc;
+use pinnace_core::plan::check;
+use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, plan};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::{Observation, World};
+use pinnace_core::swarm::world::{Observation, World};
 
 /// The number of queries that run at the same time.
 const AT_ONCE: usize = 8;

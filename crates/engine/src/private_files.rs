@@ -10,8 +10,8 @@ use rustix::fs::OFlags;
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 
-use pinnace_core::size::size;
 use pinnace_core::swarm::hex;
+use pinnace_core::text::size::size;
 
 /// The longest wait for a lock that another process holds.
 pub(super) const LOCK: Duration = Duration::from_secs(5);

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use pinnace_core::id::ChangeId;
+use pinnace_core::swarm::id::ChangeId;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 

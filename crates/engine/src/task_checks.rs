@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use pinnace_core::change::ComparisonQuery;
 use pinnace_core::change::{Comparison, LogCount, Probe, ProbeAnswer, Side};
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
-use pinnace_core::logs::LogOrigin;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
 use crate::cluster::Cluster;

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-pub use pinnace_core::saved_text::FileKind;
-use pinnace_core::saved_text::decode;
+pub use pinnace_core::text::saved_text::FileKind;
+use pinnace_core::text::saved_text::decode;
 
 /// Returns whether a path on the command line stands for standard input or output.
 pub fn is_standard_stream(path: &Path) -> bool {

@@ -1,6 +1,6 @@
 //! Text measured in terminal cells: its width, its line breaks, and cuts to a width.
 
-use pinnace_core::sanitize::is_printable_ascii;
+use pinnace_core::text::sanitize::is_printable_ascii;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 /// The cells beside the lines of a screen of text: two before each line, and one at its end.

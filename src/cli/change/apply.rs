@@ -11,21 +11,21 @@ use super::planning::{self, PlanWithInput};
 use crate::cli::args::{OnFailureArg, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
-use pinnace_core::admission::{Admitted, Need};
+use crate::out::Out;
+use pinnace_core::change::admission::{Admitted, Need};
 use pinnace_core::change::{OnFailure, OperatorCommand, Progress, SentCommand};
-use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeState;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{
     Goal, Plan, PlanKind, PlanOptions, RedeployImage, RollbackChoice, RollbackOptions, Scope, Step, Target,
 };
-use pinnace_core::problem::Problem;
-use pinnace_core::sanitize::quoted;
-use pinnace_core::selector;
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::World;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
 };

@@ -5,14 +5,16 @@ use serde_json::json;
 use super::pin_edit::{self, EditedPinDoc};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out::{Out, counted};
 use crate::cli::{Exit, Failure, usage};
-use pinnace_core::finding::{Code, Finding, Severity, gathered};
+use crate::out::{Out, counted};
+use pinnace_core::image::registry::Facts;
+use pinnace_core::pins;
+use pinnace_core::plan::check;
+use pinnace_core::plan::finding::{Code, Finding, Severity, gathered};
 use pinnace_core::plan::{Goal, PlanOptions, Scope};
-use pinnace_core::registry::Facts;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::World;
-use pinnace_core::{check, pins, selector};
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {

@@ -5,9 +5,9 @@ use super::planning::PlanWithInput;
 use crate::cli::args::{NodeVerb, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use pinnace_core::id::NodeId;
 use pinnace_core::plan::{Goal, NodeAction};
-use pinnace_core::selector;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::selector;
 
 /// Plans a change of nodes, and applies it unless it has only to be shown or saved.
 pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {

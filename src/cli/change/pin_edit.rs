@@ -7,14 +7,14 @@ use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::images::short_digests::whole_reference;
 use crate::cli::{Failure, usage};
-use pinnace_core::check::{first_names, members};
-use pinnace_core::finding::Finding;
 use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::Scope;
-use pinnace_core::sanitize::quoted;
-use pinnace_core::selector;
+use pinnace_core::plan::check::{first_names, members};
+use pinnace_core::plan::finding::Finding;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind};
-use pinnace_core::world::World;
+use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::text_files::{FileKind, name_of, read_text};
 
 /// An edited pin document, with findings about its import.

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::image::{ImageRef, digest_of};
+use pinnace_core::plan::finding::{Finding, Severity};
 use pinnace_core::plan::{ForecastLine, Plan, PlanKind, PlannedPart, Step, StepAction, Values};
-use pinnace_core::sanitize::{clean, quoted};
+use pinnace_core::text::sanitize::{clean, quoted};
 
-use crate::cli::out::{self, Out, aligned};
+use crate::out::{self, Out, aligned};
 
 /// The indentation of what stands below a step.
 const BELOW: usize = 5;

@@ -7,13 +7,13 @@ use std::time::Duration;
 use crate::cli::args::{PlanArgs, ViaArg};
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, Out, usage};
-use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
-use pinnace_core::finding::Severity;
+use pinnace_core::change::admission::{Consent, Freshness, Request, plan_needs};
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{CredentialPolicy, Goal, PlanDraft, PlanOptions, SavedPlan, UpdateOrderOption, Via, moved};
-use pinnace_core::sanitize::quoted_path;
-use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::World;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::quoted_path;
 use pinnace_engine::private_files::replace;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
 

@@ -8,12 +8,12 @@ use pinnace_core::change::{
 };
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::{Plan, Step};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
-use crate::cli::out::{Out, standard_output};
+use crate::out::{Out, standard_output};
 
 /// The time after which the reason for a wait is worth a line.
 const LONG_WAIT: Duration = Duration::from_secs(10);

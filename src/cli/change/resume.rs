@@ -6,17 +6,18 @@ use super::apply;
 use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::{Exit, Failure, out, usage};
-use pinnace_core::admission::{Need, Request};
+use crate::cli::{Exit, Failure, usage};
+use crate::out;
+use pinnace_core::change::admission::{Need, Request};
 use pinnace_core::change::{
     self, CommandContext, OperatorCommand, Progress, WAITS, contradicted, contradiction_note, edited_by_others,
 };
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::{ChangeEntry, STILL, find_change};
 use pinnace_core::plan::ChangeRecord;
-use pinnace_core::registry::{FactQuery, Facts};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Service;
-use pinnace_core::world::World;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::clean;
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
 

@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use pinnace_core::finding::Code;
 use pinnace_core::history::RolledBack;
+use pinnace_core::image::updates;
+use pinnace_core::pins;
+use pinnace_core::pins::export;
+use pinnace_core::pins::stack_file::{self, Variables};
+use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{Goal, Scope};
-use pinnace_core::sanitize::clean;
-use pinnace_core::saved_text::decode_exactly;
-use pinnace_core::selector::{self, NameMatchError};
-use pinnace_core::stack_file::{self, Variables};
+use pinnace_core::swarm::selector::{self, NameMatchError};
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
-use pinnace_core::world::World;
-use pinnace_core::{export, pins, updates};
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::saved_text::decode_exactly;
 use pinnace_engine::private_files::rewrite;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
 
@@ -20,8 +22,8 @@ use super::check::{findings, report};
 use super::pin_edit::EditedPinDoc;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
-use crate::cli::out::counted;
 use crate::cli::{Exit, Failure, usage};
+use crate::out::counted;
 
 fn variables() -> Variables {
     std::env::vars_os()

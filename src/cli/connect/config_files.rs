@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::clusters::known_names;
 use crate::cli::args::CommonArgs;
 use crate::cli::{Failure, usage};
-use pinnace_core::contract::Contracts;
+use pinnace_core::image::contract::Contracts;
 use pinnace_core::settings::{ConfigWarning, Settings, SourceText};
 use pinnace_engine::text_files::{FileKind, is_standard_stream, read_text};
 use pinnace_tui::config::{Config, ConfigTexts, load};

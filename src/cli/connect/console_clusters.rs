@@ -93,7 +93,7 @@ impl Session {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::Out;
+    use crate::out::Out;
     use pinnace_engine::credentials::CredentialStore;
     use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};
     use pinnace_engine::version_manifest::VersionManifestLoader;

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
 use super::config_files::{Configuration, config_file, named_settings, settings};
 use crate::cli::args::{CommonArgs, JournalStoreArg};
-use crate::cli::out::Out;
 use crate::cli::{Failure, usage};
-use pinnace_core::admission::Guard;
-use pinnace_core::registry::{FactQuery, Facts};
-use pinnace_core::sanitize::clean;
+use crate::out::Out;
+use pinnace_core::change::admission::Guard;
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::settings::{
     JournalStore, VersionManifestSettings, VersionManifestSource, WriteProtection, cluster_option,
 };
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::World;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::clean;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::CredentialStore;
 use pinnace_engine::docker::{Endpoint, EndpointInputs};

@@ -7,15 +7,15 @@ use futures_util::future::join_all;
 use crate::cli::args::SearchArgs;
 use crate::cli::connect::clusters::ClusterChoice;
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::out::{Out, counted, short};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
+use crate::out::{Out, counted, short};
 use pinnace_core::image::RefError;
-use pinnace_core::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
+use pinnace_core::image::search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
 use pinnace_core::journal::short_id;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::Observation;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
-use pinnace_core::world::Observation;
 
 /// The most rounds of queries; each answers all queries of the round before.
 const ROUNDS: usize = 12;

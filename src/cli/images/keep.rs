@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::{NeededImage, needed_image_queries, needed_images};
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{FactQuery, Facts, LookupError};
-use pinnace_core::sanitize::clean;
-use pinnace_core::selector;
+use pinnace_core::image::registry::{FactQuery, Facts, LookupError};
+use pinnace_core::swarm::selector;
+use pinnace_core::text::sanitize::clean;
 use serde_json::json;
 
 use super::outdated::services;

@@ -5,14 +5,14 @@ use std::sync::{Mutex, PoisonError};
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::Facts;
+use pinnace_core::image::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::plan::Scope;
-use pinnace_core::registry::Facts;
-use pinnace_core::sanitize::quoted;
-use pinnace_core::selector;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::sanitize::quoted;
 use pinnace_core::time::{Time, age};
-use pinnace_core::updates::{self, Level, Offer, Outdated, Survey};
-use pinnace_core::world::World;
 use serde_json::{Value, json};
 
 use crate::cli::args::SurveyArgs;

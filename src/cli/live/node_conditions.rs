@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use crate::cli::connect::session::Session;
+use pinnace_core::diagnosis::node_report::node_report_queries;
 use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
-use pinnace_core::id::NodeId;
-use pinnace_core::node_report::node_report_queries;
-use pinnace_core::registry::Facts;
-use pinnace_core::world::{Observation, World};
+use pinnace_core::image::registry::Facts;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::world::{Observation, World};
 use pinnace_engine::docker::TaskFilter;
 
 /// The most change records that are read to find who drained a node.

@@ -3,13 +3,15 @@
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
-use pinnace_core::databases::Effort;
-use pinnace_core::export::{FixFormat, PermanentFix};
+use crate::out::Out;
+use pinnace_core::pins;
+use pinnace_core::pins::export;
+use pinnace_core::pins::export::{FixFormat, PermanentFix};
 use pinnace_core::plan::Scope;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::selector;
 use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
-use pinnace_core::{export, pins, selector};
 
 #[derive(Serialize)]
 struct PinsReport {

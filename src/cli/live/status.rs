@@ -4,22 +4,22 @@ use std::collections::BTreeMap;
 
 use super::{databases, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::out::{self, Out};
 use crate::cli::{Exit, Failure};
-use pinnace_core::databases::Effort;
+use crate::out::{self, Out};
 use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{NodeCondition, changed_since_good};
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::digest_of;
-use pinnace_core::sanitize::{clean, quoted};
-use pinnace_core::selector;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
+use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
     StatusService,
 };
-use pinnace_core::world::World;
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
 pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {

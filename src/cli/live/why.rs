@@ -2,26 +2,26 @@
 
 use super::node_conditions;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::out::Out;
 use crate::cli::{Exit, Failure};
-use pinnace_core::checkup;
-use pinnace_core::history::{TargetSearch, way_back};
-use pinnace_core::id::NodeId;
-use pinnace_core::name_list::plural;
-use pinnace_core::node_report::{describe_moves, node_report};
-use pinnace_core::placement_diagnosis::{
+use crate::out::Out;
+use pinnace_core::diagnosis::health_check;
+use pinnace_core::diagnosis::node_report::{describe_moves, node_report};
+use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
 };
+use pinnace_core::history::{TargetSearch, way_back};
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
-use pinnace_core::registry::{FactQuery, Facts};
-use pinnace_core::sanitize::clean;
-use pinnace_core::selector;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{
     PendingCondition, PendingNode, PendingRemedy, PendingSentence, PendingService, WhyNode, WhyOutput,
 };
-use pinnace_core::world::World;
 
 /// The most nodes that are printed for people; JSON has all.
 const MOST: usize = 15;
@@ -44,7 +44,7 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
     let is_pending = |world: &World, service: &Service| waits_for_placement(world, &service.id);
     let services = world.members(&group).filter(|service| scope.holds(service));
     let services: Vec<Service> = services
-        .filter(|service| is_named || is_pending(&world, service) || checkup::suspect(&world, service).is_some())
+        .filter(|service| is_named || is_pending(&world, service) || health_check::suspect(&world, service).is_some())
         .cloned()
         .collect();
     for service in services.iter().filter(|service| is_pending(&world, service)).cloned().collect::<Vec<_>>() {
@@ -79,7 +79,7 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
 
 /// Returns the lines about the health check that may explain a service's trouble.
 async fn health_check(session: &Session, world: &World, service: &Service) -> Vec<(&'static str, String)> {
-    match checkup::suspect(world, service) {
+    match health_check::suspect(world, service) {
         Some(task) => session.cluster.checkup(&task.id).await.lines(world, task),
         None => Vec::new(),
     }

@@ -6,18 +6,18 @@ use super::history::read_timeline;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
+use crate::out::Out;
 use crate::recorder::record_while;
 use pinnace_core::history::{TimelineEntry, incident_timeline, since};
-use pinnace_core::logs::parse_since;
 use pinnace_core::plan::Scope;
-use pinnace_core::sanitize::clean;
-use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::logs::parse_since;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::{ConnectionState, Observation, World};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::TimelineEvent;
-use pinnace_core::world::{ConnectionState, Observation, World};
 use pinnace_engine::private_files::check_room;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.

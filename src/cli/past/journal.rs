@@ -5,7 +5,7 @@ use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 
 const LEFT_JOB: &str = "a job of a pinnace that was interrupted";

@@ -2,15 +2,16 @@
 
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::{Exit, Failure, out};
+use crate::cli::{Exit, Failure};
+use crate::out;
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
+use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
-use pinnace_core::registry::Facts;
-use pinnace_core::selector;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
-use pinnace_core::world::World;
 use pinnace_engine::execute::StartRefusal;
 
 /// The maximum number of query rounds per group; images not found until then count as unrecorded.

@@ -1,10 +1,10 @@
 //! `pinnace report`: a handover in Markdown.
 
-use pinnace_core::handover::{Handover, Period, troubled};
-use pinnace_core::logs::parse_since;
-use pinnace_core::selector;
+use pinnace_core::diagnosis::handover::{Handover, Period, troubled};
+use pinnace_core::swarm::logs::parse_since;
+use pinnace_core::swarm::selector;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Service, TaskState};
-use pinnace_core::world::World;
 use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;
@@ -28,7 +28,7 @@ pub async fn run(stage: &CliContext, args: &ReportArgs) -> Result<Exit, Failure>
     let only = args.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
-    databases::read(&session, &mut world, is_meant, pinnace_core::databases::Effort::Watch).await?;
+    databases::read(&session, &mut world, is_meant, pinnace_core::swarm::databases::Effort::Watch).await?;
     read_timeline(&session, &mut world, only).await?;
     returned::read(&session, &mut world, group).await?;
     node_conditions::read(&session, &mut world).await;
@@ -56,6 +56,6 @@ async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<Str
     match last_lines(&session.cluster.docker, &task.id, LINES).await {
         Ok(lines) if lines.is_empty() => vec!["(it wrote no log)".to_owned()],
         Ok(lines) => lines.iter().map(|line| line.text.as_str().to_owned()).collect(),
-        Err(fault) => vec![pinnace_core::sanitize::clean(&format!("(its log cannot be read: {fault})"))],
+        Err(fault) => vec![pinnace_core::text::sanitize::clean(&format!("(its log cannot be read: {fault})"))],
     }
 }

@@ -2,15 +2,15 @@
 
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
-use crate::cli::out::{self, Out};
+use crate::out::{self, Out};
 use pinnace_core::history::{ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of};
+use pinnace_core::image::registry::{FEW_PULLS, Facts};
 use pinnace_core::plan::SpecImage;
-use pinnace_core::registry::{FEW_PULLS, Facts};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
-use pinnace_core::world::World;
 
 /// The number of newest candidates that are looked up at their registry.
 const LOOKED_UP: usize = 20;

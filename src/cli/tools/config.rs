@@ -10,8 +10,8 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
 use crate::cli::{Exit, Failure, usage};
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::ClusterSettings;
+use pinnace_core::text::sanitize::clean;
 use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
 

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use crate::cli::connect::session::offset;
-use crate::cli::out::Out;
 use crate::cli::{Exit, Failure, usage};
 use crate::console::replay;
 use crate::console::screen_recording::ScreenRecording;
-use pinnace_core::name_list::plural;
-use pinnace_core::saved_text::decode_lossy;
+use crate::out::Out;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::saved_text::decode_lossy;
 use pinnace_engine::text_files::{FileKind, name_of, read_file};
 
 /// Plays what can be read of a recording.

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use crate::lab::is_seed;
-use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::{ConnectionState, Observation, World};
 use pinnace_core::swarm::{EditableFields, Service, TaskState};
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, Observation, World};
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::docker::{

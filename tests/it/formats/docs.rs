@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use pinnace_core::export::{FixFormat, PermanentFix};
-use pinnace_core::finding::{Code, Finding};
+use pinnace_core::pins::export::{FixFormat, PermanentFix};
+use pinnace_core::plan::finding::{Code, Finding};
 use pinnace_core::wire::v1;
 use pinnace_tui::config::Keymap;
 
@@ -111,7 +111,7 @@ fn the_json_shown_is_the_json_printed() {
 fn the_contract_shown_is_one() {
     let text = read("docs/contracts.md").unwrap();
     let shown = text.split_once("```toml\n").unwrap().1.split_once("```").unwrap().0;
-    let contract = pinnace_core::contract::read("shown", shown).unwrap();
+    let contract = pinnace_core::image::contract::read("shown", shown).unwrap();
     assert!(contract.wants_files() && contract.immutable && contract.most == Some(10_000_000));
 }
 

@@ -1,7 +1,7 @@
 //! Each kind of file as people save it, in the place of another kind, and beyond its limit.
 
-use pinnace_core::saved_text::FileKind;
-use pinnace_core::size::size;
+use pinnace_core::text::saved_text::FileKind;
+use pinnace_core::text::size::size;
 
 use super::machine::Machine;
 
@@ -18,7 +18,6 @@ fn saved_forms(text: &str) -> Vec<Vec<u8>> {
 }
 
 #[test]
-#[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn each_kind_gives_the_same_result_however_it_was_saved() {
     let machine = Machine::start();
     let app = &machine.app;

@@ -3,8 +3,8 @@
 use std::io::{Read as _, Seek as _, Write as _};
 
 use crate::lab::{Lab, images, images_command, wait_for};
+use pinnace_core::image::registry::LookupError;
 use pinnace_core::image::{ImageRef, Platform};
-use pinnace_core::registry::LookupError;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient};
 

@@ -9,7 +9,7 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::credentials::{CredentialStore, Redacted};
 use pinnace_engine::docker::{Docker, Endpoint, EngineAddress};

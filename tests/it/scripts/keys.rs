@@ -1,7 +1,7 @@
 //! The console without a terminal: keys go in, messages and effects run in the same loop, frames come out as text.
 
-use pinnace_core::id::ServiceId;
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::update::update;
 use pinnace_tui::app::{Dialog, State, reading_time};

@@ -110,8 +110,8 @@ fn messages_hold_no_handle_and_no_secret() {
 #[test]
 fn a_planted_secret_is_found() {
     let msg = "use crate::seen::Seen; pub enum Msg { Key(Key), Seen { seen: Vec<Seen> } } \
-               use pinnace_core::redacted::Redacted; struct Other { way: Redacted }";
-    let seen = "use pinnace_core::redacted::Redacted; pub struct Seen(Vec<Login>); \
+               use pinnace_core::text::redacted::Redacted; struct Other { way: Redacted }";
+    let seen = "use pinnace_core::text::redacted::Redacted; pub struct Seen(Vec<Login>); \
                 struct Login { password: Redacted, done: Option<Box<dyn Fn()>> }";
     let all = contents(&Modules::planted(&[("lib.rs", "mod msg; mod seen;"), ("msg.rs", msg), ("seen.rs", seen)]));
     assert_eq!(forbidden(&all, "Msg"), ["Msg > Seen > Login > Redacted", "Msg > Seen > Login > dyn"]);

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::id::ServiceId;
 use crate::image::image_at;
 use crate::journal::{ChangeState, Direction, GroupHistory, StepState};
 use crate::plan::{ImageStep, Inverse, NodeAction, PlacedImageStep, Plan, PlanKind, Step, Values};
-use crate::sanitize::clean;
+use crate::swarm::id::ServiceId;
+use crate::text::sanitize::clean;
 use crate::time::{Time, age};
 
 use super::event::OperatorCommand;

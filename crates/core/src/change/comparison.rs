@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ProbeAnswer;
-use crate::id::ServiceId;
+use crate::swarm::id::ServiceId;
 use crate::swarm::{Service, Task, TaskState};
 use crate::time::Time;
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::progress::{Progress, StepProgress};
 use crate::journal::{ChangeEntry, Direction, StepState};
 use crate::plan::{EditedObject, HeldValues, Plan, PlanKind, Step};
+use crate::swarm::world::World;
 use crate::time::SwarmTime;
-use crate::world::World;
 
 /// Returns the steps whose services or nodes another client changed, before they began or after they ended; none without the
 /// plan.

@@ -1,6 +1,7 @@
 //! The model of a change, which is a plan that is being applied. Its events fold into its progress; plan
 //! and progress decide the next step.
 
+pub mod admission;
 mod advance;
 mod choice_descriptions;
 mod comparison;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::sanitize::clean;
+use crate::text::sanitize::clean;
 
 /// The service label that names a probe.
 pub(crate) const PROBE_LABEL: &str = "pinnace.probe";

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine};
 use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
 use crate::plan::{Inverse, Plan, Step};
-use crate::problem::Problem;
+use crate::text::problem::Problem;
 use crate::time::Time;
 
 /// The number of lines of a task's log that a step keeps.

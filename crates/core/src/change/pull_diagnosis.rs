@@ -4,10 +4,10 @@
 //! certificate, a platform. Two look-ups distinguish most of them: one with the operator's credentials, and
 //! one by the engine without any.
 
-use crate::check::refusal;
+use crate::image::registry::{Fact, LookupError, ResolvedImage};
 use crate::image::{ImageRef, Platform};
-use crate::problem::Problem;
-use crate::registry::{Fact, LookupError, ResolvedImage};
+use crate::plan::check::refusal;
+use crate::text::problem::Problem;
 
 /// The look-ups of an image that a diagnosis is based on.
 #[derive(Clone, Debug)]
@@ -77,7 +77,7 @@ pub fn cause(image: &ImageRef, asked: &ImageLookups, node: &AssignedNode) -> Opt
 mod tests {
     use super::*;
     use crate::image::Digest;
-    use crate::registry::FactSource;
+    use crate::image::registry::FactSource;
     use crate::time::Time;
 
     fn known(platforms: &[&str]) -> Fact<ResolvedImage> {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::verdict::{Verdict, waiting};
-use crate::check::rollout_end::monitor_time;
-use crate::id::NodeId;
 use crate::journal::Direction;
+use crate::plan::check::rollout_end::monitor_time;
+use crate::swarm::id::NodeId;
 use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
     TaskState, UpdateState, admits, candidates, share_slot, shared_database,

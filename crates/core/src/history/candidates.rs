@@ -11,13 +11,13 @@ use crate::history::service_steps::{THIS_MACHINE, replaced_images, unread};
 use crate::history::{
     CandidateSource, RollbackTarget, RunVerdict, ServiceChangeEntry, did_run, evidence, ran_on, run_time, steps,
 };
+use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
+use crate::image::tag::{constancy, family};
 use crate::image::{Digest, ImageRef, digest_of, same};
-use crate::image_tag::{constancy, family};
 use crate::journal::{ExternalEvent, ExternalEventKind, StepState};
-use crate::registry::{Fact, FactQuery, Facts, LookupError, tags};
+use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
-use crate::world::World;
 
 /// The maximum number of changes that are searched.
 pub const CHANGES: usize = 50;
@@ -517,19 +517,19 @@ impl ImageRunOutcome {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use crate::id::ChangeId;
+    use crate::swarm::id::ChangeId;
     use std::sync::Arc;
 
     use super::*;
     use crate::history::external_deploy_detection::sighting;
+    use crate::image::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
     use crate::journal::{ChangeSlot, ChangeState, SlotContent};
     use crate::plan::{
         ChangeRecord, ImageStep, Plan, PlanKind, SpecEdit, SpecImage, Step, StepAction, StepKind, TaskImpact,
     };
-    use crate::registry::{Fact, FactSource, FactUpdate, ResolvedImage, Tags};
     use crate::sample;
+    use crate::swarm::world::Observation;
     use crate::swarm::{SpecField, hex};
-    use crate::world::Observation;
 
     const HOUR: i64 = 3_600_000;
     const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";

@@ -1,10 +1,10 @@
 //! The words for what other clients did to services, for verbs and screens.
 
 use crate::journal::ServiceAction;
-use crate::name_list::join_names;
 use crate::plan::counted_replicas;
-use crate::sanitize::clean;
 use crate::swarm::{FORCE, MOUNTS, PartDifference, PartKey, REPLICAS, SpecDifference, SpecPart};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 
 /// The most names of variables or labels in a line.
 const MOST_NAMES: usize = 4;

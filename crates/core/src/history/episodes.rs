@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::TimelineEntry;
-use crate::id::ServiceId;
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
-use crate::name_list::counted;
+use crate::swarm::id::ServiceId;
 use crate::swarm::{GroupKey, GroupKind, HealthState};
+use crate::text::name_list::counted;
 use crate::time::Time;
 
 /// How long before a node was found down its tasks may have been missed, and how long one deploy of a stack takes at most.

@@ -7,15 +7,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::finding::Code;
+use crate::image::registry::FactQuery;
 use crate::image::{is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState};
+use crate::plan::finding::Code;
 use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, Task, TaskState};
+use crate::text::sanitize::clean;
 use crate::time::{Time, age};
-use crate::world::World;
 
 /// The lifetime from which a task that failed counts as one that ran.
 const HOUR: Duration = Duration::from_secs(3600);
@@ -432,7 +432,7 @@ mod tests {
     use super::*;
     use crate::sample;
     use crate::swarm::ServiceMode;
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     fn world(service: &Service, tasks: Vec<Task>) -> World {
         let mut world = World::default();

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::id::{ChangeId, ServiceId};
 use crate::image::digest_of;
+use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, StepState};
 use crate::plan::{ChangeRecord, PlacedImageStep, Plan, PlanKind, UnknownKeys};
-use crate::registry::FactQuery;
+use crate::swarm::id::{ChangeId, ServiceId};
+use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, HealthState, Service, member_of};
 use crate::time::Time;
-use crate::world::World;
 
 /// Creates an observation of a service as it runs now.
 pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> ExternalDeploy {
@@ -139,7 +139,7 @@ mod tests {
     use super::*;
     use crate::journal::sightings;
     use crate::sample::{NOW, node, service};
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     const SETTLED: Duration = Duration::from_secs(10);
 

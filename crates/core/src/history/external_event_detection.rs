@@ -7,15 +7,15 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::service_update::{ServiceUpdate, TOLERANCE};
-use crate::id::NodeId;
+use crate::image::registry::FactQuery;
 use crate::journal::{
     ChangeEntry, EventAspect, EventTime, ExternalEvent, ExternalEventKind, KnownEvents, ServiceAction, StepState,
 };
 use crate::plan::{ChangeRecord, SpecEdit, Target};
-use crate::registry::FactQuery;
+use crate::swarm::id::NodeId;
+use crate::swarm::world::{FormerService, NodeEdit, Removal, World};
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, NODE_ROLE, Node, NodeState, Service, member_of};
 use crate::time::Time;
-use crate::world::{FormerService, NodeEdit, Removal, World};
 
 /// The result of a look at the swarm for what happened without pinnace.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -259,8 +259,8 @@ mod tests {
     use super::*;
     use crate::journal::{ChangeSlot, slot_name};
     use crate::sample;
+    use crate::swarm::world::Observation;
     use crate::swarm::{Role, UpdateState, UpdateStatus};
-    use crate::world::Observation;
 
     pub(super) fn ago(seconds: i64) -> Time {
         Time(sample::NOW.0 - seconds * 1000)
@@ -693,7 +693,7 @@ mod tests {
     fn a_removal_is_known_if_it_is_proven() {
         let service = || edited(&[], 10, 5000);
         let list = |services: Vec<Service>| Observation::Services(services);
-        let unreadable = Observation::Unreadable(crate::world::ApiList::Services, 1);
+        let unreadable = Observation::Unreadable(crate::swarm::world::ApiList::Services, 1);
         let young = Service { created: Some(ago(101)), ..service() };
         for (first, seen, at, lines) in [
             (

@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use crate::history::did_run;
-use crate::id::ServiceId;
 use crate::image::{Digest, digest_of};
 use crate::journal::StepState;
-use crate::name_list::join_names;
 use crate::plan::{CandidateNode, PlacedImageStep};
-use crate::sanitize::clean;
+use crate::swarm::id::ServiceId;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, NodeNames, Service, Task, TaskState};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 use crate::time::{Time, age};
-use crate::world::World;
 
 /// The most nodes that a sentence names.
 const NAMED: usize = 4;
@@ -174,9 +174,9 @@ pub fn describe(lands: &[CandidateNode], now: Time) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::NodeId;
     use crate::sample;
-    use crate::world::Observation;
+    use crate::swarm::id::NodeId;
+    use crate::swarm::world::Observation;
 
     fn image(digit: &str) -> String {
         format!("r/web:1@sha256:{}", digit.repeat(64))

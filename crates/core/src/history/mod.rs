@@ -14,6 +14,7 @@ mod image_cache;
 mod needed_images;
 mod node_condition;
 mod pins_in_force;
+pub mod recording;
 pub mod returned;
 mod revision_list;
 mod revisions;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 
 use super::external_event_detection::{node_edits, value_left};
 use super::service_update::TOLERANCE;
-use crate::id::NodeId;
+use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, operator_name};
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::id::NodeId;
+use crate::swarm::world::World;
 use crate::swarm::{AVAILABILITY, Availability, GroupKey, Node, NodeState};
+use crate::text::sanitize::clean;
 use crate::time::{Time, age};
-use crate::world::World;
 
 /// A condition in which a node takes no new tasks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -182,7 +182,7 @@ mod tests {
     use crate::journal::{ChangeSlot, slot_name};
     use crate::sample;
     use crate::swarm::Task;
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     fn ago(minutes: i64) -> Time {
         Time(sample::NOW.0 - minutes * 60_000)

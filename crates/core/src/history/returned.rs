@@ -8,18 +8,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::service_steps::unread;
 use crate::change::OperatorCommand;
-use crate::id::{ChangeId, ServiceId};
+use crate::image::registry::FactQuery;
+use crate::image::tag::constancy;
 use crate::image::{ImageRef, apart, same};
-use crate::image_tag::constancy;
 use crate::journal::{ChangeEntry, ChangeState, GroupHistory, StepState, operator_name};
-use crate::name_list::join_names;
 use crate::pins::{self, means};
 use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, Restore, StepAction};
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::id::{ChangeId, ServiceId};
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, SpecCopy};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 use crate::time::Time;
-use crate::world::World;
 
 /// The most parts that a sentence names.
 const NAMED: usize = 3;

@@ -6,13 +6,13 @@ use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCan
 use super::evidence::RunVerdict;
 use super::revisions::{ID_DIGITS, ID_PREFIX, Revision, offered, revisions};
 use super::service_steps::CandidateSource;
+use crate::image::registry::Facts;
 use crate::image::same;
 use crate::journal::{ExternalDeploy, sorted_hash};
-use crate::registry::Facts;
-use crate::sanitize::clean;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, Task};
+use crate::text::sanitize::clean;
 use crate::time::Time;
-use crate::world::World;
 
 /// Lists the candidates of [`earlier`] in its order, with a row for each revision of an image.
 pub fn revision_list(

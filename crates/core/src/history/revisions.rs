@@ -13,12 +13,12 @@ use super::service_steps::{CandidateSource, unit_of};
 use crate::image::{apart, same};
 use crate::journal::{ExternalDeploy, StepState, sorted_hash};
 use crate::plan::ImageStep;
+use crate::swarm::world::World;
 use crate::swarm::{
     EditableFields, GroupKey, HealthState, OuterParts, PORTS, PartDifference, PartsHash, RestartCondition, Service,
     SpecCopy, Task, TaskState, TemplateParts, UntouchedHash, part_differences, share_slot,
 };
 use crate::time::Time;
-use crate::world::World;
 
 /// What the id of a revision starts with, so that it is not taken for a tag or a change.
 pub(super) const ID_PREFIX: &str = "rev-";

@@ -2,8 +2,8 @@
 
 use super::revisions::Revision;
 use super::service_steps::CandidateSource;
-use crate::id::ChangeId;
 use crate::swarm::EditableFields;
+use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]

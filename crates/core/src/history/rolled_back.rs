@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::service_steps::unread;
+use crate::image::registry::FactQuery;
 use crate::image::{Digest, ImageRef};
 use crate::journal::StepState;
-use crate::registry::FactQuery;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service};
-use crate::world::World;
 
 /// The images of one service.
 #[derive(Clone, Debug, Default)]

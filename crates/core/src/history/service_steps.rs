@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::id::ChangeId;
+use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, GroupHistory, StepState};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit};
-use crate::registry::FactQuery;
+use crate::swarm::id::ChangeId;
+use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, PLACEMENT, PLATFORMS, Service, SpecField};
 use crate::time::Time;
-use crate::world::World;
 
 /// The source from which an image of a service is known.
 #[derive(Clone, Debug, PartialEq, Eq)]

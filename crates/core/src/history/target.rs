@@ -16,14 +16,14 @@ use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{ImageEvidence, evidence};
-use crate::id::ChangeId;
+use crate::image::registry::{FactQuery, Facts};
 use crate::image::{Digest, ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
-use crate::registry::{FactQuery, Facts};
+use crate::swarm::id::ChangeId;
+use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, Service};
 use crate::time::Time;
-use crate::world::World;
 
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
@@ -314,10 +314,10 @@ mod tests {
     use super::*;
     use crate::history::candidates::tests::{HistorySample, at, pinned};
     use crate::history::{external_events, known};
-    use crate::registry::{Fact, FactSource, ResolvedImage};
+    use crate::image::registry::{Fact, FactSource, ResolvedImage};
     use crate::sample;
+    use crate::swarm::world::Observation;
     use crate::swarm::{TaskState, UpdateState, UpdateStatus};
-    use crate::world::Observation;
 
     /// Returns a service that has had an image for long.
     fn service(image: &str) -> HistorySample {

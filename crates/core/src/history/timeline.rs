@@ -11,12 +11,12 @@ use crate::journal::{
     ChangeEntry, EventService, ExternalEvent, ExternalEventKind, GroupHistory, ServiceAction, TAKEOVER, UnwatchedTime,
     is_well, operator_name,
 };
-use crate::name_list::counted;
 use crate::plan::{PlanKind, Scope, Step, StepAction, Values};
-use crate::sanitize::clean;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind};
+use crate::text::name_list::counted;
+use crate::text::sanitize::clean;
 use crate::time::Time;
-use crate::world::World;
 
 /// A change or an event, in the order of time.
 #[derive(Clone, Copy, Debug)]

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::slot::number_mistake;
 use super::{ChangeSlot, LABEL_GROUP, LABEL_V, LOG, RECORD, SLOT, VERSION};
-use crate::id::ChangeId;
 use crate::plan::{ChangeRecord, PlanKind};
 use crate::swarm::GroupKey;
+use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 /// The size from which a log is larger than any that pinnace writes, in bytes.

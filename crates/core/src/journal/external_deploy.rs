@@ -8,9 +8,9 @@
 use serde_json::Value;
 
 use super::VERSION;
-use crate::id::{ChangeId, ServiceId};
 use crate::image::Digest;
 use crate::plan::{ChangeRecord, ImageStep, PlanKind, SpecImage, Step, StepAction, StepKind, UnknownKeys};
+use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{EditableFields, SpecField, UntouchedHash};
 use crate::time::Time;
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{NodeId, ServiceId};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{GroupKey, HealthState, Service, SpecDifference};
 use crate::time::{ClockOffset, SwarmTime, Time};
 

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, StepState};
-use crate::name_list::join_names;
 use crate::plan::ChangeRecord;
-use crate::sanitize::clean;
+use crate::swarm::id::{ChangeId, ServiceId};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 use crate::time::Time;
 
 /// The age of the last heartbeat after which an owner counts as unresponsive without a wait. An owner writes every few

@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::id::{ChangeId, ServiceId};
 use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, StepState, sightings as sightings_of};
 use crate::plan::{ChangeRecord, Step};
 use crate::swarm::GroupKey;
+use crate::swarm::id::{ChangeId, ServiceId};
 use crate::time::Time;
 
 /// The format version of the events that this program writes.

@@ -58,7 +58,7 @@ pub const RECORD_LIMIT: usize = 1_023_999;
 
 /// Returns the beginning of a change's id, for a label. Other changes may share it, so a command in a hint has the whole id.
 pub fn short_id(change: &str) -> String {
-    crate::sanitize::clean(change).chars().take(8).collect()
+    crate::text::sanitize::clean(change).chars().take(8).collect()
 }
 
 /// The state of a step; a slot stores one letter per step.

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ChangeSlot, ChangeState, LOG, RECORD, SLOT, StepState};
-use crate::id::ChangeId;
 use crate::plan::{ChangeRecord, PlanKind, Step, Target};
+use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 /// The number of newest changes of a group that are always kept. A claim that is made after a stale read

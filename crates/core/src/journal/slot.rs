@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::temporary_policy::TemporaryPolicy;
 use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, TAGGED_VERSION, UpdateIntent, VERSION};
-use crate::id::ChangeId;
 use crate::plan::ChangeRecord;
-use crate::sanitize::clean;
 use crate::swarm::GroupKey;
+use crate::swarm::id::ChangeId;
+use crate::text::sanitize::clean;
 use crate::time::{ClockOffset, SwarmTime, Time};
 
 /// The slot of a change: claim, order, progress and outcome.

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::id::ServiceId;
+use crate::swarm::id::ServiceId;
 
 /// An update policy that may stand in for a service's own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

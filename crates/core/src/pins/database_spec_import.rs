@@ -10,10 +10,10 @@ use std::fmt::Write as _;
 use serde_json::{Map, Value};
 
 use super::{MANIFEST, PinScope, set};
-use crate::finding::{Code, Finding, Severity};
-use crate::sanitize::clean;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, SERVICE_ID};
-use crate::world::World;
+use crate::text::sanitize::clean;
 
 /// The maximum number of ignored fields that a finding names.
 const NAMES: usize = 12;
@@ -73,7 +73,7 @@ pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, 
     if let Some(words) =
         value.as_ref().ok().filter(|value| value.get("spec").or(value.get("nodes")).is_none()).and_then(said)
     {
-        return Err(ImportError::ErrorAnswer(crate::sanitize::cut(words, 200)));
+        return Err(ImportError::ErrorAnswer(crate::text::sanitize::cut(words, 200)));
     }
     if group.kind != GroupKind::Database {
         return Err(ImportError::NoDatabase(group.clone()));
@@ -326,7 +326,7 @@ mod tests {
     use super::*;
     use crate::pins::{PinDoc, read};
     use crate::sample;
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     const PG: &str = "ghcr.io/pgedge/pgedge-postgres";
 
@@ -524,8 +524,8 @@ mod tests {
     /// Imports the exported permanent fix again and gets the same pins.
     #[test]
     fn there_and_back() {
-        use crate::export::of_pins;
-        use crate::registry::Facts;
+        use crate::image::registry::Facts;
+        use crate::pins::export::of_pins;
         let (world, group) = (world(), GroupKey::parse("database/storefront").unwrap());
         let digest = format!("@sha256:{}", "1".repeat(64));
         let text = format!(

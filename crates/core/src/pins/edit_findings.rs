@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{PinDoc, PinScope, names_of};
-use crate::finding::{Code, Finding, Severity};
-use crate::name_list::join_names;
-use crate::sanitize::clean;
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::GroupKey;
-use crate::world::World;
+use crate::swarm::world::World;
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 
 /// The most pins that a finding names.
 const NAMES: usize = 6;

@@ -2,11 +2,11 @@
 
 use crate::history::last_healthy;
 use crate::image::ImageRef;
-use crate::image_tag::{PgEdgeTag, Version};
+use crate::image::registry::{Fact, Facts, VersionEntry, VersionManifest};
+use crate::image::tag::{PgEdgeTag, Version};
 use crate::pins::{MANIFEST, PinDoc, PinScope};
-use crate::registry::{Fact, Facts, VersionEntry, VersionManifest};
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, Service, is_postgres};
-use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageOrigin {
@@ -142,10 +142,10 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
+    use crate::image::registry::{FactSource, FactUpdate, REPOSITORY_HOST, VersionManifestOrigin as From};
     use crate::pins::read;
-    use crate::registry::{FactSource, FactUpdate, REPOSITORY_HOST, VersionManifestOrigin as From};
     use crate::sample;
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     const MADE: &str = r#"{"schema_version":1,"images":{"postgres":[
         {"postgres_version":"17.9","spock_version":"5","image":"pgedge-postgres:17.9-spock5.0.6-standard-2"}],

@@ -7,7 +7,9 @@ mod database_spec_import;
 mod draft;
 mod edit_findings;
 mod effective;
+pub mod export;
 mod read;
+pub mod stack_file;
 mod text_edits;
 
 pub use database_spec_import::{ImportError, PinImport, import, is_json};
@@ -21,11 +23,11 @@ pub use text_edits::{clear, pin, set, template, unpin, with_place_for};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::finding::{Code, Severity};
+use crate::plan::finding::{Code, Severity};
 use serde::{Deserialize, Serialize};
 
 use super::swarm::Service;
-use super::world::World;
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, is_postgres, member_of};
 
 /// The scope of a pin, ordered by precedence, weakest first.
@@ -232,10 +234,10 @@ fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::finding::Code;
+    use crate::plan::finding::Code;
     use crate::sample;
     use crate::swarm::STACK;
-    use crate::world::Observation;
+    use crate::swarm::world::Observation;
 
     const DOC: &str = "# pins\npostgres_version = \"17.9\"\nimage = \"r/pg:1\"\n\n[node.n1]\nimage = \"r/pg:2\" # why\n\n[service.\"postgres-s-n1-a\"]\nimage = \"  \"\n";
 

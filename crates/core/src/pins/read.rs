@@ -6,8 +6,8 @@ use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
 use super::{PinDoc, PinError, PinScope};
-use crate::finding::{Code, Severity};
-use crate::fuzzy::did_you_mean;
+use crate::plan::finding::{Code, Severity};
+use crate::text::fuzzy::did_you_mean;
 
 /// The keys at the top of a document.
 const KEYS: &[&str] =

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use super::{PinScope, key_by, keys_of, read, synonyms};
+use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
-use crate::world::World;
 
 /// Sets a pin in a document, under the name that it has there, and clears it under its other names. Returns that name.
 pub fn pin(text: &mut String, world: &World, group: &GroupKey, key: &PinScope, image: &str) -> PinScope {

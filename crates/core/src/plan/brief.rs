@@ -1,11 +1,11 @@
 //! A plan as it is read first: a title with the difference, and what holds for this plan and not for every other.
 
 use super::{Plan, PlanKind, Remark, Step, StepAction, Values};
-use crate::finding::Finding;
 use crate::image::ImageRef;
-use crate::name_list::{join_names, plural};
-use crate::sanitize::clean;
+use crate::plan::finding::Finding;
 use crate::swarm::GroupKind;
+use crate::text::name_list::{join_names, plural};
+use crate::text::sanitize::clean;
 
 /// The most remarks that are shown; the details have all notes.
 const REMARKS: usize = 6;

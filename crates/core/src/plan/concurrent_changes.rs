@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use super::{ChangeRecord, Plan, Step};
-use crate::finding::Code;
-use crate::id::ServiceId;
 use crate::journal::ChangeSlot;
-use crate::sanitize::clean;
+use crate::plan::finding::Code;
+use crate::swarm::id::ServiceId;
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState};
+use crate::text::sanitize::clean;
 
 /// A reason to ask before the next update: something that began since the plan was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,12 +103,12 @@ pub(super) fn touched_services(steps: &[Step]) -> BTreeSet<&ServiceId> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::finding::Code;
     use crate::journal::{ChangeState, SlotContent, StepState, slot_name};
+    use crate::plan::finding::Code;
     use crate::plan::{Goal, NodeAction, Plan, PlanDraft, PlanOptions, ReplicaTarget};
     use crate::sample;
+    use crate::swarm::world::{Observation, World};
     use crate::swarm::{Availability, ServiceMode, TaskState};
-    use crate::world::{Observation, World};
 
     /// Returns a world in which `web` runs on node `a`, and `api` on node `b`.
     fn world() -> World {

@@ -6,15 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::planner::Planner;
 use super::{Goal, ImageStep, SpecImage, Step, StepAction, StepKind, TaskImpact, Via, edits};
-use crate::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
-use crate::databases::{DatabaseReport, Effort, Respondent};
-use crate::finding::{Code, Finding, Severity};
+use crate::image::registry::FactQuery;
+use crate::image::tag::PgEdgeTag;
 use crate::image::{ImageRef, digest_of};
-use crate::image_tag::PgEdgeTag;
 use crate::pins::{self, MANIFEST, PinDoc, PinScope, image_of_manifest};
-use crate::problem::Problem;
-use crate::registry::FactQuery;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::databases::control_plane::{Delegation, ImageLayout, ManagedDatabase};
+use crate::swarm::databases::{DatabaseReport, Effort, Respondent};
 use crate::swarm::{EditableFields, GroupKind, SERVICE_ID, Service, is_postgres, member_of};
+use crate::text::problem::Problem;
 
 const DIRECT: &str = "`--via direct` (`V`) updates the services themselves";
 

@@ -2,11 +2,11 @@
 
 use super::Step;
 use super::planner::Planner;
-use crate::databases::control_plane::ManagedDatabase;
-use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
-use crate::name_list::join_names;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::{Database, GroupKind, HealthCheck, MemberRole, ROLE, Service};
+use crate::text::name_list::join_names;
 
 /// The most members that a finding names.
 const NAMED: usize = 4;

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::{Plan, Step, StepKind};
-use crate::check::planned_update::one_shot;
+use crate::plan::check::planned_update::one_shot;
+use crate::swarm::world::World;
 use crate::swarm::{Service, UpdatePolicy};
 use crate::time::span;
-use crate::world::World;
 
 /// The time until the engine reports a task as stopped that ends at once (3 to 4 s on 28.5).
 const STOP: Duration = Duration::from_secs(4);

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::ChangeId;
-use crate::sanitize::clean;
+use crate::swarm::id::ChangeId;
+use crate::text::sanitize::clean;
 
 /// A held change that a plan ends before its first step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! The staleness of a plan: the first difference to the same plan made again.
 
 use super::steps::node::task_forecast::risks;
-use crate::finding::Severity;
 use crate::image::{digest_of, short};
+use crate::plan::finding::Severity;
 use crate::plan::{Plan, PlanKind, Step, StepAction, TaskFate, TaskForecast, Values, identity};
-use crate::sanitize::clean;
-use crate::world::World;
+use crate::swarm::world::World;
+use crate::text::sanitize::clean;
 
 /// Describes in one clause what differs between a plan and the same plan made again; `None` if they are
 /// equal.

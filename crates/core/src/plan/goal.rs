@@ -6,11 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::NodeAction;
 use crate::history::is_revision_id;
-use crate::id::{ChangeId, NodeId};
 use crate::journal::GroupHistory;
 use crate::pins::PinScope;
-use crate::sanitize::clean;
+use crate::swarm::id::{ChangeId, NodeId};
 use crate::swarm::{GroupKey, Service, member_of};
+use crate::text::sanitize::clean;
 
 /// The operator's request, from which a plan is made.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

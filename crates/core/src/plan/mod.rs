@@ -1,15 +1,17 @@
 //! The planner: decides everything that a change will do, and does nothing itself.
 //!
 //! `plan` is total and pure: equal inputs give an equal plan. Missing information comes back as
-//! [`FactQuery`](crate::registry::FactQuery)s; a draft with wants cannot be applied.
+//! [`FactQuery`](crate::image::registry::FactQuery)s; a draft with wants cannot be applied.
 
 mod brief;
+pub mod check;
 mod concurrent_changes;
 mod control_plane;
 mod database_members;
 mod duration;
 mod edits;
 mod ended_hold;
+pub mod finding;
 mod freshness;
 mod goal;
 mod model;

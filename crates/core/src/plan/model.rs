@@ -10,9 +10,9 @@ use sha2::{Digest as _, Sha256};
 use super::steps::image::ImageStep;
 use super::steps::{Inverse, Step, StepAction, StepKind, Target, UnknownKeys};
 use super::stored::Unit;
-use crate::finding::{Code, Finding, Guess, Severity};
-use crate::id::{ChangeId, ServiceId};
 use crate::journal::{FIRST_VERSION, sorted_hash};
+use crate::plan::finding::{Code, Finding, Guess, Severity};
+use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::{GroupKey, SpecCopy, hex};
 use crate::time::Time;
 

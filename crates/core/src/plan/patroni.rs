@@ -2,16 +2,16 @@
 
 use super::planner::Planner;
 use super::{NodeAction, PlanKind, Step};
-use crate::databases::patroni::{
+use crate::image::registry::FactQuery;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::databases::patroni::{
     Doubt, LABEL, Member, MemberRule, MemberService, PatroniCluster, PlannedRole, Situation, Source, Survey, Way,
     doubts,
 };
-use crate::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
-use crate::finding::{Code, Finding, Severity};
-use crate::id::ServiceId;
-use crate::name_list::join_names;
-use crate::registry::FactQuery;
+use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
+use crate::swarm::id::ServiceId;
 use crate::swarm::{GroupKey, Service, member_of};
+use crate::text::name_list::join_names;
 
 /// The most members that a finding names.
 const NAMED: usize = 4;

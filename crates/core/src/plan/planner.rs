@@ -5,22 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::concurrent_changes::{Interference, may_touch, touched_services};
 use super::duration::estimate;
 use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
-use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::check::{data_step, removed_secrets};
-use crate::databases::control_plane::ManagedDatabase;
-use crate::finding::{Code, Finding, Guess, Severity, gathered};
 use crate::history::{evidence, failed_here};
-use crate::id::ServiceId;
+use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, same};
 use crate::journal::{RECORD_LIMIT, TAGGED_VERSION};
+use crate::pins;
 use crate::pins::{PinDoc, PinScope, effective};
+use crate::plan::check;
+use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::plan::check::{data_step, removed_secrets};
+use crate::plan::finding::{Code, Finding, Guess, Severity, gathered};
 use crate::plan::{ImageRecord, ImageStep};
-use crate::registry::{FactQuery, Facts};
-use crate::sanitize::clean;
+use crate::swarm::databases::control_plane::ManagedDatabase;
+use crate::swarm::id::ServiceId;
+use crate::swarm::world::World;
 use crate::swarm::{Database, GroupKey, GroupKind, Service, member_of};
+use crate::text::sanitize::clean;
 use crate::time::Time;
-use crate::world::World;
-use crate::{check, pins};
 
 /// The length of a change's id in its record, a `UUIDv7` in text form.
 const CHANGE_ID: usize = 36;
@@ -496,17 +497,17 @@ impl Planner<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::admission::{Consent, plan_needs};
+    use crate::change::admission::{Consent, plan_needs};
 
     use crate::history::{CandidateSource, TargetSearch, way_back};
+    use crate::image::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
     use crate::image::{Digest, Platform};
     use crate::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
     use crate::plan::ChangeRecord;
     use crate::plan::*;
-    use crate::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
+    use crate::swarm::world::{Observation, World};
     use crate::swarm::{Availability, GroupKey, Task, TaskState};
     use crate::time::Time;
-    use crate::world::{Observation, World};
     use crate::{pins, sample};
 
     fn plan(goal: &Goal, world: &World, facts: &Facts, now: Time) -> PlanDraft {
@@ -884,8 +885,8 @@ mod tests {
         assert!(codes(&draft.plan).contains(&"change-unfinished"));
     }
 
-    use crate::finding::Code;
     use crate::plan::CredentialOrigin;
+    use crate::plan::finding::Code;
     use crate::plan::options::{CredentialPolicy, UpdateOrderOption};
 
     fn planned(world: &World, facts: &Facts, goal: &Goal, options: &PlanOptions) -> Plan {
@@ -1096,7 +1097,7 @@ mod tests {
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id, tasks: Vec::new() }, sample::NOW);
         let mut facts = facts(&[("r.io/pg:1.4.0-std-1", "4")]);
-        let tags = crate::registry::Tags { names: vec!["1.4.0-std-1".into()], cut: false };
+        let tags = crate::image::registry::Tags { names: vec!["1.4.0-std-1".into()], cut: false };
         let tags = Fact::Known { value: std::sync::Arc::new(tags), at: sample::NOW, via: FactSource::Registry };
         facts.take(FactUpdate::Tags("r.io/pg".into(), tags));
         let to = Some(RollbackChoice::Image("1.4.0-std-1".into()));

@@ -6,11 +6,11 @@ use super::steps::image::care::{Canary, Care, Pull};
 use super::steps::image::notes::{policy_note, unchecked_risk};
 use super::{EndedHold, Plan, PlanKind, Remark, Step, StepAction};
 use crate::change::{PROBE_LABEL, Probe};
-use crate::finding::{Code, Finding, Severity};
-use crate::id::NodeId;
-use crate::name_list::plural;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::id::NodeId;
+use crate::swarm::world::World;
 use crate::swarm::{Database, FailureAction, GroupKey, Service, TaskState, admits, candidates};
-use crate::world::World;
+use crate::text::name_list::plural;
 
 /// Returns why a step can have no canary of so many tasks.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {

@@ -17,8 +17,8 @@ use super::steps::revision::StepParts;
 use super::steps::scale::ScaleStep;
 use super::steps::unknown::UnknownStep;
 use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepAction, StepKind, TaskImpact, UnknownKeys};
-use crate::databases::control_plane::Delegation;
-use crate::databases::patroni::MemberRule;
+use crate::swarm::databases::control_plane::Delegation;
+use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
 
 /// The kind of object that a unit edits.

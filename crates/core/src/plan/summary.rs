@@ -3,8 +3,8 @@
 use super::steps::node::task_forecast::at_most;
 use super::{Plan, PlanKind, Step, StepAction, Values};
 use crate::image::{ImageRef, image_at};
-use crate::name_list::{join_names, plural};
-use crate::sanitize::clean;
+use crate::text::name_list::{join_names, plural};
+use crate::text::sanitize::clean;
 
 impl Plan {
     /// Describes the plan: `update pg:17.10 on n1, n2`, or `… on 3 services of n1`.

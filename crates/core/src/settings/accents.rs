@@ -2,7 +2,7 @@
 
 use super::source_text::{ConfigWarning, SourceText, TomlEntry};
 use super::{one_of, string, tables, unknown_key};
-use crate::contract::Glob;
+use crate::image::contract::Glob;
 
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
 /// The colour of an accent: one of the tints that every theme has.

@@ -5,9 +5,9 @@ use toml::de::DeValue;
 
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
 use super::{ClusterSettings, Mistakes, Settings, boolean, read_each, string, tables, unknown_key};
-use crate::check::first_names;
-use crate::contract::Glob;
-use crate::fuzzy::nearest;
+use crate::image::contract::Glob;
+use crate::plan::check::first_names;
+use crate::text::fuzzy::nearest;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 

@@ -3,7 +3,7 @@
 use super::source_text::{ConfigWarning, SourceText, TomlEntry};
 use super::{string, unknown_key};
 use crate::image::ImageRef;
-use crate::registry::REPOSITORY_HOST;
+use crate::image::registry::REPOSITORY_HOST;
 
 const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 

@@ -23,10 +23,10 @@ pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
 pub use self::source_text::{ConfigWarning, SourceText};
 use self::source_text::{TomlEntry, WARNINGS, in_order};
 use crate::change::{ExecutionPolicy, OnFailure};
-use crate::fuzzy::did_you_mean;
 use crate::image::ImageRef;
-use crate::sanitize::quoted;
 use crate::swarm::{GroupKey, GroupKind};
+use crate::text::fuzzy::did_you_mean;
+use crate::text::sanitize::quoted;
 
 /// The default of [`Settings::settle_seconds`].
 const SETTLE_SECONDS: u32 = 10;
@@ -98,7 +98,7 @@ pub struct Settings {
     /// The protection of clusters by their names.
     pub guards: Vec<ClusterGuard>,
     pub control_planes: Vec<ControlPlaneSettings>,
-    pub trust: Vec<crate::registry::signature::TrustRule>,
+    pub trust: Vec<crate::image::registry::signature::TrustRule>,
     /// The patterns of versions in tags, by repository with its registry.
     pub tag_patterns: BTreeMap<String, String>,
 }
@@ -390,7 +390,7 @@ fn tag_pattern(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<(Stri
     let repository = repository(entry.key).ok_or_else(no_repository)?;
     let pattern = string(text, entry)?;
     let hint = || Some(r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'".to_owned());
-    crate::release::whole_tag(&pattern)
+    crate::image::release::whole_tag(&pattern)
         .map_err(|why| text.warning(&entry.span, format!("the pattern cannot be used: {why}"), hint()))?;
     Ok((repository, pattern))
 }

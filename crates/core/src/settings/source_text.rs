@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-use crate::contract::ContractError;
+use crate::image::contract::ContractError;
 
 /// The most warnings that are listed: a file that is no configuration at all has one for each line.
 pub const WARNINGS: usize = 100;

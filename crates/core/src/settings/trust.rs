@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::source_text::{ConfigWarning, SourceText, TomlEntry};
 use super::{read_each, repository, string, strings, tables, unknown_key};
-use crate::registry::signature::{Signer, TrustRule};
+use crate::image::registry::signature::{Signer, TrustRule};
 
 const KEYS: [&str; 5] = ["repositories", "key", "identity", "issuer", "root"];
 

@@ -3,8 +3,8 @@
 
 use super::{GroupKey, ROLE, Service, is_postgres, member_of};
 use crate::image::ImageRef;
-use crate::product::Product;
-use crate::sanitize::clean;
+use crate::image::product::Product;
+use crate::text::sanitize::clean;
 
 /// A bind mount or a named volume that the tasks of a service write to.
 #[derive(Clone, Debug, PartialEq, Eq)]

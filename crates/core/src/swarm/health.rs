@@ -16,7 +16,7 @@ use std::time::Duration;
 use crashes::is_current;
 
 use super::task::tasks_by_slot;
-use crate::id::NodeId;
+use crate::swarm::id::NodeId;
 use crate::swarm::{
     Availability, Node, NodeState, RestartCondition, Service, ServiceMode, Task, TaskState, UpdateState, candidates,
 };
@@ -544,7 +544,7 @@ impl HealthInput<'_> {
             [node] => format!("{} is {}", node.hostname, node.standing()),
             _ => format!("none of its {} nodes is ready and active", nodes.len()),
         };
-        Some(crate::sanitize::clean(&format!("runs on no node: {why}")))
+        Some(crate::text::sanitize::clean(&format!("runs on no node: {why}")))
     }
 }
 

@@ -4,16 +4,22 @@
 
 mod api_enums;
 mod database;
+pub mod databases;
 mod editable_fields;
 mod group;
 mod health;
+pub mod id;
+pub mod logs;
 mod placement;
+pub mod secret_reference;
+pub mod selector;
 mod servers;
 mod spec_difference;
 mod spec_names;
 mod spec_parts;
 mod task;
 mod tasks_ended_by_scaling;
+pub mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use super::image::Platform;
 use super::time::{ClockOffset, Time};
-use crate::id::{NodeId, ServiceId};
+use crate::swarm::id::{NodeId, ServiceId};
 
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
 pub(crate) use database::{Database, MemberRole};

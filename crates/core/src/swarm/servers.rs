@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::task::share_slot;
 use super::{Service, Task, TaskState};
 use crate::image::ImageRef;
-use crate::product::Product;
+use crate::image::product::Product;
 use crate::time::span;
 
 /// The run time from which a task is not taken for a one-shot's.

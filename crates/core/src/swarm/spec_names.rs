@@ -1,6 +1,6 @@
 //! The names in a service spec: ports, mounts, networks, secrets, configs and environment variables, without any value.
 
-use crate::secret_reference::SecretReference;
+use crate::swarm::secret_reference::SecretReference;
 
 /// A list of names in one allocation, because each of thousands of services has dozens.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

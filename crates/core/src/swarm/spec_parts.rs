@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::{HostModePort, PlacementRules, SpecDifference, UntouchedHash, WritableMount, hex};
-use crate::secret_reference::SecretKind;
+use crate::swarm::secret_reference::SecretKind;
 
 /// The JSON pointer of the task template in a service spec.
 pub const TEMPLATE: &str = "/TaskTemplate";

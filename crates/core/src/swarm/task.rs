@@ -7,7 +7,7 @@ use std::time::Duration;
 use arcstr::ArcStr;
 
 use super::{EditableFields, Resources, Service, ServiceMode, TaskState, TemplateParts, UntouchedHash};
-use crate::id::{NodeId, ServiceId};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::time::Time;
 
 /// The limit of the replacements of a task that ends or is stopped with its node.

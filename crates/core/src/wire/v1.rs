@@ -7,10 +7,10 @@ mod pending;
 use serde::{Deserialize, Serialize};
 
 use crate::history::TimelineEntry;
-use crate::id::ChangeId;
 use crate::image::Digest;
 use crate::journal::{ChangeEntry, ExternalEvent, ExternalEventKind, OperatorCommandEntry};
 use crate::swarm::SpecDifference;
+use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 pub use crate::plan::{

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{CredentialError, CredentialResult, Redacted, RegistryCredential};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 /// The time limit of a credential helper: it may query a keyring, but never a person.
 const LIMIT: Duration = Duration::from_secs(5);

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use pinnace_core::databases::control_plane::{Answers, DatabaseSpec, Delegation, ManagedDatabase, is_open};
-use pinnace_core::id::ServiceId;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, Delegation, ManagedDatabase, is_open};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 
 use crate::clock::Clock;

@@ -5,7 +5,7 @@ mod patroni;
 
 pub(crate) use control_plane::{ControlPlane, NotAccepted};
 pub(crate) use patroni::{JobName, Patroni, Switchover};
-use pinnace_core::databases::{DatabaseQuery, DatabaseReport, Respondent};
+use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Respondent};
 
 use crate::cluster::Cluster;
 

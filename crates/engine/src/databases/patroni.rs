@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::databases::Effort;
-use pinnace_core::databases::patroni::{LogLine, MemberService, Reply, Seen, Source, Survey, survey};
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::databases::patroni::{LogLine, MemberService, Reply, Seen, Source, Survey, survey};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, nodes_by_id};
+use pinnace_core::text::sanitize::clean;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -18,7 +18,7 @@ use super::error::DockerError;
 use super::http_client::{EngineCallLimits, LongRequest, failed};
 use crate::credentials::Redacted;
 use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineVersion {

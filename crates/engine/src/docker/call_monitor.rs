@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use tokio::sync::watch;
 
 use super::error::DockerError;
+use pinnace_core::swarm::world::{AnswerTimes, CallHealth, FailedWrite};
 use pinnace_core::time::Time;
-use pinnace_core::world::{AnswerTimes, CallHealth, FailedWrite};
 
 /// What the calls of all clones of a client showed.
 pub(super) struct CallMonitor {

@@ -21,10 +21,10 @@ use super::managers::{Manager, Managers};
 use crate::clock::Clock;
 use crate::http::HttpResponse;
 use crate::process::Process;
-use pinnace_core::id::ServiceId;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::CallHealth;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime};
-use pinnace_core::world::CallHealth;
 
 /// The limits of a read. The engine itself gives up after 20 s when the managers do not agree.
 pub(crate) const READ: EngineCallLimits = EngineCallLimits::seconds(10);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use http::{HeaderMap, HeaderName, HeaderValue};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use serde::Deserialize;
 
 use super::DockerError;

@@ -19,8 +19,8 @@ use serde_json::{Value, json};
 use super::client::{Docker, encoded, filters};
 use super::error::DockerError;
 use super::json_list_splitter::JsonListSplitter;
-use pinnace_core::sanitize::clean;
-use pinnace_core::secret_reference::SecretKind;
+use pinnace_core::swarm::secret_reference::SecretKind;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
 
 /// The time limit for a list of configs: it can be long.

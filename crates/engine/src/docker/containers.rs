@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use http::Method;
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::text::sanitize::clean;
 use serde_json::{Value, json};
 
 use super::client::{encoded, filters, strs};
@@ -51,7 +51,7 @@ pub(crate) struct Job {
     pub variables: &'static [&'static str],
     /// Its image, if that is not the container's, and the login for it.
     pub image: Option<String>,
-    pub login: Option<pinnace_core::redacted::Redacted>,
+    pub login: Option<pinnace_core::text::redacted::Redacted>,
 }
 
 fn text(value: &Value) -> String {

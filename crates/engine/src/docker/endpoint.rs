@@ -10,8 +10,8 @@ use super::error::DockerError;
 use super::tls::CertificatePaths;
 use crate::http::{Connector, MemoryOpener, SshHost, SshTarget};
 use crate::text_files::{FileKind, read_text};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::hex;
+use pinnace_core::text::sanitize::clean;
 
 /// The address used when neither flags, environment nor context name one.
 const DEFAULT: &str = "unix:///var/run/docker.sock";

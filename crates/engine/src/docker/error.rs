@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 /// The API version of Docker 20.10. Older engines do not count the running tasks of a service in their lists
 /// (<https://docs.docker.com/reference/api/engine/version-history/>).

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::client::{Docker, READ, filters};
 use super::error::DockerError;
 use super::http_client::{LongRequest, LongTurn};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::SwarmTime;
 
 /// The maximum length of a line, in bytes; a longer line is an error.

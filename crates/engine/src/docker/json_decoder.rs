@@ -20,13 +20,13 @@ use serde_json::value::RawValue;
 
 use super::{spec_fields, spec_parts};
 use pinnace_core::image::Platform;
-use pinnace_core::sanitize::clean;
-use pinnace_core::secret_reference::{SecretKind, SecretReference};
+use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::{
     Availability, CommandSigns, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS,
     PlacementRules, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
     SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
 };
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
 
 pub(super) use task_decoder::TaskDecoder;

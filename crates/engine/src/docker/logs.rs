@@ -19,9 +19,9 @@ use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::hash_of;
 use super::http_client::{LongRequest, LongTurn};
-use pinnace_core::id::NodeId;
-use pinnace_core::logs::LogOrigin;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime, Time};
 
 /// The most bytes that are held while the end of a piece is awaited.

@@ -16,7 +16,7 @@ use super::endpoint::EngineAddress;
 use super::error::DockerError;
 use super::http_client::HttpClient;
 use crate::lock;
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 /// The time that a manager has to answer before the next one is asked as well.
 const APART: Duration = Duration::from_secs(2);

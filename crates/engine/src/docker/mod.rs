@@ -77,8 +77,8 @@ mod tests {
     use crate::docker::service_update::{SpecEditState, UpdateCredentials};
     use crate::docker::{Docker, DockerError};
     use pinnace_core::journal::Direction;
-    use pinnace_core::logs::LogOrigin;
     use pinnace_core::plan::SpecEdit;
+    use pinnace_core::swarm::logs::LogOrigin;
 
     const SINK: &str = "kitchen-sink-service.json";
 

@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use http::Method;
-use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use serde_json::{Value, json};
 
 use super::containers::JOB;
 use super::{Docker, DockerError};
-use pinnace_core::redacted::Redacted;
+use pinnace_core::text::redacted::Redacted;
 
 /// A program that no image has: the node pulls, and nothing of the image runs.
 const NO_PROGRAM: &str = "/pinnace-only-pulls";

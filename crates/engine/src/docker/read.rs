@@ -9,10 +9,10 @@ use super::client::{Docker, encoded, filters, strs};
 use super::error::DockerError;
 use super::json_decoder;
 use super::json_decoder::TaskDecoder;
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::{EngineInfo, Observation};
 use pinnace_core::swarm::{Node, Service, Task, TaskState};
-use pinnace_core::world::{EngineInfo, Observation};
+use pinnace_core::text::sanitize::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskFilter<'a> {

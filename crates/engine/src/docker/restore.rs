@@ -14,8 +14,8 @@ use super::{json_decoder, spec_fields, spec_parts, splice};
 use crate::credentials::Redacted;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::{ImageStep, PlannedPart, RestoreEnd, SpecEdit, StepParts};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, PartsHash, SpecContent, SpecCopy, TEMPLATE, UPDATE_POLICY};
+use pinnace_core::text::sanitize::clean;
 
 /// The engine's copy of a revision.
 #[derive(Clone)]

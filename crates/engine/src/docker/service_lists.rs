@@ -10,8 +10,8 @@ use super::client::{filters, strs};
 use super::read::{entries, listing, readable};
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
 use crate::lock;
-use pinnace_core::id::ServiceId;
 use pinnace_core::swarm::Service;
+use pinnace_core::swarm::id::ServiceId;
 
 /// What is read here, for the messages of errors.
 const SERVICES: &str = "reading the services";

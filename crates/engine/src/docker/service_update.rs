@@ -20,11 +20,11 @@ use super::error::DockerError;
 use super::json_decoder::ServiceJson;
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
-use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::SpecEdit;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Service, UntouchedHash};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::ClockOffset;
 
 /// The state of a service with regard to a step's edits.

@@ -8,11 +8,11 @@ use serde_json::{Map, Value};
 
 use pinnace_core::journal::sorted_hash;
 use pinnace_core::plan::SpecEdit;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{
     EditableFields, FORCE, IMAGE, PLACEMENT, REPLICAS, SpecDifference, SpecField, TEMPLATE, UPDATE_POLICY,
     UntouchedHash,
 };
+use pinnace_core::text::sanitize::clean;
 
 /// Returns the places of a service's spec that an image update edits.
 ///

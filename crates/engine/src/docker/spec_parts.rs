@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 
 use super::spec_fields::{DEEP, entries, is_empty};
-use pinnace_core::sanitize::clean;
-use pinnace_core::secret_reference::SecretKind;
+use pinnace_core::swarm::secret_reference::SecretKind;
 use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
+use pinnace_core::text::sanitize::clean;
 
 const LABELS: &str = "/Labels";
 const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";

@@ -8,10 +8,10 @@ use super::run::ChangeRun;
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, WAITS};
-use pinnace_core::finding::Code;
+use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{Interference, Plan, Step, may_touch};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
+use pinnace_core::text::sanitize::clean;
 
 /// The interval between two attempts to read the journal and the nodes.
 const RETRY: Duration = Duration::from_millis(500);

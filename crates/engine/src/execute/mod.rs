@@ -19,12 +19,12 @@ use tokio::sync::mpsc;
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::process::Process;
-use pinnace_core::admission::Admitted;
+use pinnace_core::change::admission::Admitted;
 use pinnace_core::change::{ChangeEvent, ExecutionPolicy, SentCommand};
-use pinnace_core::id::ChangeId;
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::settings::Settings;
-use pinnace_core::world::CutOff;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::swarm::world::CutOff;
 
 #[derive(Clone, Debug)]
 pub struct ExecuteOptions {

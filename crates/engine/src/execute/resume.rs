@@ -9,14 +9,14 @@ use super::{ChangeChannels, ExecuteOptions, StartRefusal};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::Liveness;
-use pinnace_core::admission::Takeover;
+use pinnace_core::change::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Progress};
 use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::journal::Direction;
 use pinnace_core::journal::{ChangeSlot, ChangeState, OperatorCommandEntry, TAKEOVER, VERSION};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::plan::{EndedHold, Plan};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use std::time::Duration;
 use tokio::sync::mpsc;
 

@@ -15,8 +15,8 @@ use pinnace_core::change::{
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
 use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, StepState, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{ChangeRecord, Inverse, Step};
-use pinnace_core::problem::Problem;
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 
 /// The time limit for pruning the journal after a change; the next change prunes the rest.
 const PRUNING: Duration = Duration::from_secs(10);

@@ -12,15 +12,15 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
-use pinnace_core::admission::Admitted;
+use pinnace_core::change::admission::Admitted;
 use pinnace_core::change::{ChangeEventKind, Progress};
-use pinnace_core::id::ChangeId;
 use pinnace_core::journal::local_log::LoggedEventKind;
 use pinnace_core::journal::{ChangeSlot, ChangeState, RECORD_LIMIT, SlotContent, StepState};
 use pinnace_core::plan::{ChangeRecord, Plan, Target};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::Node;
-use pinnace_core::world::{CutOff, Observation, World};
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::swarm::world::{CutOff, Observation, World};
+use pinnace_core::text::sanitize::clean;
 
 /// The interval between two attempts of a claim whose result is unknown.
 const RETRY: Duration = Duration::from_millis(500);

@@ -24,7 +24,7 @@ use tokio::time::timeout;
 
 use super::error::ConnectError;
 use crate::private_files::private_folder;
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 /// Options of every `ssh`: a dead network is noticed within 15 s, also where the user's configuration does not ask for it.
 const OPTIONS: [&str; 8] = [

@@ -17,8 +17,8 @@ use tokio::task::spawn_blocking;
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
 use crate::process::Process;
 use pinnace_core::journal::local_log::LocalEvent;
-use pinnace_core::size::size;
 use pinnace_core::swarm::hex;
+use pinnace_core::text::size::size;
 
 /// The most bytes of the log that are read.
 const MOST: u64 = 64_000_000;

@@ -1,8 +1,8 @@
 //! Whole lines from the pieces that an engine stores: those of several tasks and streams arrive mixed.
 
-use pinnace_core::id::NodeId;
-use pinnace_core::logs::{LogOrigin, StyledText};
-use pinnace_core::size::size;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::logs::{LogOrigin, StyledText};
+use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use tokio::time::Instant;
 

@@ -18,8 +18,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget};
-use pinnace_core::id::ServiceId;
-use pinnace_core::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
 use pinnace_core::time::Time;
 
 /// The most streams at a time. One more is for the services that have none: they are read again and again.

@@ -42,7 +42,7 @@ impl RepeatFilter {
 
 #[cfg(test)]
 mod tests {
-    use pinnace_core::logs::LogOrigin;
+    use pinnace_core::swarm::logs::LogOrigin;
 
     use super::*;
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::docker::{Docker, DockerError, TaskFilter};
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::logs::{LogGap, LoggedTask};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::logs::{LogGap, LoggedTask};
 use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, nodes_by_id};
 
 /// What is known of the tasks of some services and their nodes.

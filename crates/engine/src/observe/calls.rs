@@ -6,10 +6,10 @@ use super::heartbeat_monitor::SlotRead;
 use super::{cleaned, confirmed_nodes, histories_of, slots};
 use crate::docker::{ApiListing, Docker, DockerError, KnownServices, ServiceList, TaskFilter};
 use crate::journal::Journal;
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::ChangeSlot;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::EngineInfo;
 use pinnace_core::swarm::{Node, Task};
-use pinnace_core::world::EngineInfo;
 
 /// The kind of a call; at most one call of each kind is in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -18,12 +18,12 @@ use self::task_poll_selector::TaskPollSelector;
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
 use crate::journal::{Journal, is_given_up};
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::{ChangeSlot, SlotContent, local_log};
-use pinnace_core::problem::Problem;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation, World};
 use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
-use pinnace_core::world::{ApiList, ConnectionState, Observation, World};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 
 mod calls;
 mod heartbeat_monitor;
@@ -313,8 +313,8 @@ mod tests {
     use pinnace_core::journal::{ChangeState, SlotContent, slot_name};
     use pinnace_core::sample;
     use pinnace_core::swarm::GroupKey;
+    use pinnace_core::swarm::world::World;
     use pinnace_core::time::Time;
-    use pinnace_core::world::World;
 
     /// Answers like an engine whose third node is down.
     fn answer(call: &Call) -> Reply {

@@ -16,9 +16,9 @@ use super::{OperatorAttention, SLICE, SessionEnd, left_running, listed, unreadab
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList};
 use crate::journal::Journal;
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::SLOT;
-use pinnace_core::world::{ApiList, ConnectionState, Observation};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation};
 
 /// The time for which events are gathered before one call reads all their objects.
 const GATHER: Duration = Duration::from_millis(50);

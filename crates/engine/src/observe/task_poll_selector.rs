@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::SLICE;
 use crate::docker::KnownServices;
-use pinnace_core::id::{NodeId, ServiceId};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
 use pinnace_core::time::Time;
 

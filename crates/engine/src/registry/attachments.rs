@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use pinnace_core::image::registry::LookupError;
 use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::registry::LookupError;
 use serde::Deserialize;
 
 use super::image_requests::MOST;

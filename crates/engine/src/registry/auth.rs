@@ -11,7 +11,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use super::error::{refusal, web_page};
 use super::http::HttpResponse;
 use crate::credentials::{Redacted, RegistryCredential};
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 
 /// The authentication scheme that a registry demands in `WWW-Authenticate`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -13,9 +13,9 @@ use tokio::sync::mpsc::Receiver;
 
 use super::rootfs::FileTree;
 use pinnace_core::image::Digest;
-use pinnace_core::registry::FileKind;
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::FileKind;
 use pinnace_core::swarm::hex;
+use pinnace_core::text::sanitize::clean;
 
 /// The size limit of a tar's extra headers for one file (long names, PAX records), in bytes.
 const HEADER: u64 = 1 << 20;

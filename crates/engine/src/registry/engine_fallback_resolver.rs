@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::RegistryClient;
 use crate::lock;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{Fact, FactSource, LookupError, ResolvedImage};
+use pinnace_core::image::registry::{Fact, FactSource, LookupError, ResolvedImage};
 use pinnace_core::time::Time;
 
 /// The minimum time between two requests to the engine for a name that does not resolve here.

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::tls::DOCKER_CERTS;
 use crate::http::{ConnectError, deepest};
-use pinnace_core::registry::LookupError;
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::text::sanitize::clean;
 
 /// The maximum length of a registry's message that is repeated, in characters.
 const WORDS: usize = 200;

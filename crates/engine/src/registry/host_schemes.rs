@@ -19,7 +19,7 @@ use super::connection_policy::is_loopback;
 use super::error::refusal;
 use crate::lock;
 use crate::private_files::{private_folder, replace};
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 use tokio::task::spawn_blocking;
 
 /// The time for which the scheme of a host is not determined again.

@@ -5,10 +5,10 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use pinnace_core::image::product::{is_version_variable, version_numbers};
+use pinnace_core::image::registry::{BuildStep, ImageConfig};
 use pinnace_core::image::{Digest, Platform};
-use pinnace_core::product::{is_version_variable, version_numbers};
-use pinnace_core::registry::{BuildStep, ImageConfig};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
 /// The maximum length of a stored text, in characters: a build step may hold a whole script.

@@ -7,8 +7,10 @@ use oci_distribution::manifest::OciImageManifest;
 use super::RegistryClientInner;
 use super::image_requests::ManifestAnswer;
 use super::manifest_parser::{Manifest, ParsedImageManifest};
+use pinnace_core::image::registry::{
+    ImageInfo, ImageLayer, IndexEntry, LookupError, Package, PackageList, PlatformPackages,
+};
 use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::registry::{ImageInfo, ImageLayer, IndexEntry, LookupError, Package, PackageList, PlatformPackages};
 
 /// The maximum depth of nested indexes.
 const DEEP: usize = 3;
@@ -34,7 +36,7 @@ impl RegistryClientInner {
             platform: None,
             manifest: digest,
             layers: Vec::new(),
-            config: pinnace_core::registry::ImageConfig::default(),
+            config: pinnace_core::image::registry::ImageConfig::default(),
         };
         match &*top {
             Manifest::Index(index) => {
@@ -163,7 +165,7 @@ const LARGEST: usize = 128 << 20;
 mod tests {
     use crate::registry::test_server::*;
     use crate::registry::*;
-    use pinnace_core::registry::RateLimit;
+    use pinnace_core::image::registry::RateLimit;
     use pinnace_core::time::Time;
 
     /// A registry that stores blobs and manifests by digest, and one tag.

@@ -20,8 +20,8 @@ use super::redirects::join;
 use super::{RegistryClientInner, auth, image_config, manifest_parser};
 use crate::credentials::RegistryCredential;
 use crate::lock;
+use pinnace_core::image::registry::{LookupError, ResolvedImage};
 use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::registry::{LookupError, ResolvedImage};
 use pinnace_core::swarm::hex;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to

@@ -12,8 +12,8 @@ use super::error::{refusal, web_page};
 use super::http::StreamedResponse;
 use super::rootfs::FileTree;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
+use pinnace_core::text::sanitize::clean;
 use tokio::task::spawn_blocking;
 
 /// The size limit of an error answer, in bytes.
@@ -197,7 +197,7 @@ mod tests {
 
     use crate::registry::test_server::*;
     use crate::registry::*;
-    use pinnace_core::registry::{FileKind, ImageInfo, ImageLayer, LayerReadProgress};
+    use pinnace_core::image::registry::{FileKind, ImageInfo, ImageLayer, LayerReadProgress};
 
     /// Builds a tar of these paths: a path that ends in `/` is a folder, `a -> b` a symbolic link, `a = b` a hard link.
     fn tarred(paths: &[&str]) -> Vec<u8> {

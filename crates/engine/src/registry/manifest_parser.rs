@@ -8,9 +8,9 @@ use oci_distribution::manifest::{
 };
 
 use super::image_config::short;
+use pinnace_core::image::registry::{ImageLayer, IndexEntry, LookupError};
 use pinnace_core::image::{Digest, Platform};
-use pinnace_core::registry::{ImageLayer, IndexEntry, LookupError};
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 /// The annotation that marks an attestation's manifest in an index (docs.docker.com, "Image attestation storage").
 const REFERENCE: &str = "vnd.docker.reference.type";

@@ -51,10 +51,10 @@ pub use self::url_downloader::UrlDownloader;
 use crate::credentials::{CredentialStore, RegistryCredential};
 pub use crate::http::Proxies;
 use crate::lock;
-use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::registry::{
+use pinnace_core::image::registry::{
     FileEntry, ImageInfo, LayerReadProgress, LookupError, PackageList, RateLimit, ResolvedImage, Tags,
 };
+use pinnace_core::image::{Digest, ImageRef};
 
 /// The longest wait for a list of packages, which can be large.
 const PACKAGES: Duration = Duration::from_secs(60);

@@ -2,7 +2,7 @@
 
 use ::http::HeaderMap;
 
-use pinnace_core::registry::RateLimit;
+use pinnace_core::image::registry::RateLimit;
 
 /// Reads the rate limit from the headers: `100;w=21600`, the window in seconds
 /// (draft-ietf-httpapi-ratelimit-headers-03).

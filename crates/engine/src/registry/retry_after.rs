@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use http::{HeaderMap, StatusCode, header};
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 use tokio::time::{Instant, sleep_until};
 
 use crate::lock;

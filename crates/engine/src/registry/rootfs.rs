@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::registry::{FileEntry, FileKind};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::{FileEntry, FileKind};
+use pinnace_core::text::sanitize::clean;
 
 /// The name prefix of a whiteout, which removes an entry of a lower layer.
 const WHITEOUT: &str = ".wh.";

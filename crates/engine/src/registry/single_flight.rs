@@ -7,7 +7,7 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Shared, WeakShared};
 
 use crate::lock;
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 
 type LookupFuture<T> = BoxFuture<'static, Result<T, LookupError>>;
 

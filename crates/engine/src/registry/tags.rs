@@ -11,7 +11,7 @@ use super::RegistryClientInner;
 use super::error::web_page;
 use super::redirects::join;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{LookupError, Tags};
+use pinnace_core::image::registry::{LookupError, Tags};
 
 /// The requested page size. Registries may return fewer names.
 const PAGE: usize = 1000;

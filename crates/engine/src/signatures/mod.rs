@@ -10,10 +10,10 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use pinnace_core::image::registry::LookupError;
+use pinnace_core::image::registry::signature::{SignatureQuery, Signed, Signer, TrustRule, fits};
 use pinnace_core::image::{Digest, ImageRef};
-use pinnace_core::registry::LookupError;
-use pinnace_core::registry::signature::{SignatureQuery, Signed, Signer, TrustRule, fits};
-use pinnace_core::sanitize::{clean, cut};
+use pinnace_core::text::sanitize::{clean, cut};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use sigstore_verify::crypto::VerificationKey;

@@ -3,7 +3,7 @@
 //! Written from the facts of the version manifest of pgEdge's control plane (`github.com/pgEdge/control-plane`,
 //! `server/internal/orchestrator/swarm/version-manifest.json`).
 
-use pinnace_core::registry::{POSTGRES, Stability, VersionEntry, VersionManifest, VersionManifestOrigin};
+use pinnace_core::image::registry::{POSTGRES, Stability, VersionEntry, VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
 
 /// The date of the list: 2026-07-24, 00:00 UTC.

@@ -22,9 +22,9 @@ use crate::clock;
 use crate::private_files::{private_folder, replace};
 use crate::registry::{RegistryTransport, UrlDownloader};
 use crate::text_files::{FileKind, read_text};
-use pinnace_core::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::{REPOSITORY_HOST, VersionManifest, VersionManifestOrigin};
 use pinnace_core::swarm::hex;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use tokio::task::spawn_blocking;
 
@@ -243,7 +243,7 @@ mod tests {
 
     use super::*;
     use crate::registry::RegistryConnectError;
-    use pinnace_core::registry::POSTGRES;
+    use pinnace_core::image::registry::POSTGRES;
 
     const URL: &str = "https://downloads.example/manifest.json";
 

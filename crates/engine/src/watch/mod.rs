@@ -20,14 +20,14 @@ use crate::journal::LocalLogError;
 use crate::lock;
 use crate::observe::{OperatorAttention, observe};
 use crate::process::Process;
-use pinnace_core::id::ServiceId;
+use pinnace_core::history::recording::Recording;
+use pinnace_core::image::registry::{FactQuery, FactUpdate};
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind, sightings};
 use pinnace_core::journal::{ChangeSlot, ExternalDeploy};
 use pinnace_core::plan::ChangeRecord;
-use pinnace_core::recording::Recording;
-use pinnace_core::registry::{FactQuery, FactUpdate};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::Observation;
 use pinnace_core::time::Time;
-use pinnace_core::world::Observation;
 
 /// How often a registry is asked whether it answers.
 const PING: Duration = Duration::from_secs(60);

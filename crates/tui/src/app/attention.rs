@@ -1,8 +1,8 @@
 //! What the console says outside of its screen: the terminal's title, and the notifications that call the operator.
 
 use pinnace_core::journal::StepState;
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::NotificationKind;
+use pinnace_core::text::sanitize::clean;
 
 use crate::app::State;
 

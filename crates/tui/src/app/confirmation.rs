@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::admission::{Need, Request};
-use pinnace_core::finding::Severity;
-use pinnace_core::sanitize::clean;
+use pinnace_core::change::admission::{Need, Request};
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::text::sanitize::clean;
 
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, group_queue, input_line};

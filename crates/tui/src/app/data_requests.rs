@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::screens::commands;
-use pinnace_core::check;
-use pinnace_core::finding::Severity;
-use pinnace_core::id::NodeId;
-use pinnace_core::recording::{ASK_AGAIN, failed_image_queries};
-use pinnace_core::registry::{Fact, FactQuery};
+use pinnace_core::history::recording::{ASK_AGAIN, failed_image_queries};
+use pinnace_core::image::registry::{Fact, FactQuery};
+use pinnace_core::plan::check;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::Service;
-use pinnace_core::world::{ConnectionState, Observation};
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::swarm::world::{ConnectionState, Observation};
 
 use crate::app::stack::OpenScreen;
 use crate::app::{Dialog, State, group_queue};

@@ -1,6 +1,6 @@
 //! The open dialog: opening it, its actions, typing into it, and drawing it.
 
-use pinnace_core::finding::Severity;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{Goal, ReplicaTarget};
 use ratatui::Frame;
 use ratatui::layout::Rect;

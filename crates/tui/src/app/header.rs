@@ -5,11 +5,11 @@
 //!  ! ghcr.io unreachable from mgr-1 since 02:03: restarts and deploys may hang
 //! ```
 
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{GroupKey, HealthState};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
-use pinnace_core::world::{ConnectionState, Degradation};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::Modifier;

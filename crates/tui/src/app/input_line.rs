@@ -1,6 +1,6 @@
 //! The input line in the footer: opening it, and handing its text to the top screen.
 
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 
 use crate::app::{Dialog, State};
 use crate::dialogs::footer_input::FooterInput;

@@ -1,8 +1,8 @@
 //! The lines that the console prints after it has closed its screen: what becomes of the changes that were running.
 
 use pinnace_core::change::Question;
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::cluster_option;
+use pinnace_core::text::sanitize::clean;
 
 use crate::app::State;
 use crate::model::changes::{ChangeStage, LocalChange};

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::databases::patroni::Source;
-use pinnace_core::databases::{DatabaseQuery, Effort};
-use pinnace_core::finding::Severity;
-use pinnace_core::registry::{FactQuery, FactUpdate, LookupError};
-use pinnace_core::world::Observation;
+use pinnace_core::image::registry::{FactQuery, FactUpdate, LookupError};
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::databases::patroni::Source;
+use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
+use pinnace_core::swarm::world::Observation;
 
 use crate::app::State;
 use crate::model::Model;
@@ -41,7 +41,7 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
 
 /// Returns whether an observation changes no rows but those of the groups that [`World::apply`] names.
 ///
-/// [`World::apply`]: pinnace_core::world::World::apply
+/// [`World::apply`]: pinnace_core::swarm::world::World::apply
 fn is_about_services(seen: &Observation) -> bool {
     matches!(
         seen,

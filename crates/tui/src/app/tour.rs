@@ -2,7 +2,7 @@
 //!
 //! A step is done when the operator performed it, in whatever way; no step is done by reading.
 
-use pinnace_core::admission::Freshness;
+use pinnace_core::change::admission::Freshness;
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{Goal, PlanKind};
 use ratatui::Frame;

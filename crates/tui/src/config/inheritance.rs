@@ -3,7 +3,7 @@
 use toml::de::{DeTable, DeValue};
 
 use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use pinnace_core::fuzzy::did_you_mean;
+use pinnace_core::text::fuzzy::did_you_mean;
 
 /// The value of `inherits` for a file that inherits from nothing.
 const NOTHING: &str = "none";

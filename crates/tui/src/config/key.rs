@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use termina::event::{KeyCode, KeyEvent, KeyEventKind, Modifiers};
 
-use pinnace_core::fuzzy::did_you_mean;
+use pinnace_core::text::fuzzy::did_you_mean;
 
 /// A key press; the value is the same however a terminal reports it.
 ///

@@ -9,7 +9,7 @@ use super::inheritance::{FileCatalog, ParsedFile};
 use super::key::{Key, KeySequence};
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
 use super::{Action, KeyContext, builtin};
-use pinnace_core::fuzzy::did_you_mean;
+use pinnace_core::text::fuzzy::did_you_mean;
 
 /// The value in a file that removes the binding of a key.
 const UNBOUND: &str = "none";

@@ -17,7 +17,7 @@ pub use keymap::{Binding, KeyMatch, Keymap};
 pub use pinnace_core::settings::{ConfigWarning, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};
 
-use pinnace_core::contract::Contracts;
+use pinnace_core::image::contract::Contracts;
 use pinnace_core::settings::source_text::{self, WARNINGS};
 use pinnace_core::settings::{AvailableNames, Settings};
 

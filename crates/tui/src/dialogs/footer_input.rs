@@ -1,6 +1,6 @@
 //! The line in the footer that takes a typed text, with help for it.
 
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use ratatui::style::Modifier;
 
 use crate::action::{Action, KeyContext};

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::finding::Severity;
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::tags::TagCandidate;
+use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
 use pinnace_core::plan::Goal;
-use pinnace_core::registry::tags::TagCandidate;
-use pinnace_core::registry::{Fact, FactQuery};
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::redacted::Redacted;
-use pinnace_core::registry::Facts;
+use pinnace_core::image::registry::Facts;
+use pinnace_core::text::redacted::Redacted;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

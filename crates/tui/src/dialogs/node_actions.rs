@@ -1,8 +1,8 @@
 //! The list of what can be done with nodes; the picked action opens its plan.
 
 use pinnace_core::plan::{NodeAction, removal_obstacle};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{Availability, Node};
+use pinnace_core::text::sanitize::clean;
 
 use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;

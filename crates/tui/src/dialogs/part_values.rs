@@ -3,11 +3,11 @@
 //! The values are in no message and not in the state, so that nothing which records or copies those can have them. The view draws
 //! blanks; only the terminal gets the window drawn once more, with the values.
 
-use pinnace_core::id::ServiceId;
 use pinnace_core::plan::{PlannedPart, Step};
-use pinnace_core::redacted::Redacted;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::PartKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::redacted::Redacted;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -1,8 +1,8 @@
 //! Lists that are filtered by typing: themes, and actions on a node.
 
-use pinnace_core::fuzzy::Fuzzy;
-use pinnace_core::id::NodeId;
 use pinnace_core::plan::NodeAction;
+use pinnace_core::swarm::id::NodeId;
+use pinnace_core::text::fuzzy::Fuzzy;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

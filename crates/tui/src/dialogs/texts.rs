@@ -1,6 +1,6 @@
 //! The windows that only show text: messages, a text in full, a question.
 
-use pinnace_core::finding::Severity;
+use pinnace_core::plan::finding::Severity;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use pinnace_core::change::ChangeAdvance;
 use pinnace_core::change::{ChangeEvent, Progress, WAITS};
-use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
-use pinnace_core::logs::LogEntry;
-use pinnace_core::name_list::plural;
 use pinnace_core::plan::{Plan, Step};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{ChangeId, ServiceId};
+use pinnace_core::swarm::logs::LogEntry;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
 /// A change that this console carries out or carried out.

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
-use pinnace_core::id::ServiceId;
+use pinnace_core::history::recording::Recorder;
 use pinnace_core::image::digest_of;
-use pinnace_core::name_list::plural;
+use pinnace_core::image::registry::{Fact, FactQuery, Facts};
 use pinnace_core::plan::Plan;
-use pinnace_core::recording::Recorder;
-use pinnace_core::registry::{Fact, FactQuery, Facts};
 use pinnace_core::settings::{Settings, WriteProtection};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::{ConnectionState, World};
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
+use pinnace_core::text::name_list::plural;
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
 use crate::model::badges::Badge;
@@ -299,8 +299,8 @@ pub(crate) fn unchecked(model: &Model) -> usize {
 #[cfg(test)]
 mod tests {
     use pinnace_core::settings::{ClusterSettings, EndpointSetting, WriteProtection};
+    use pinnace_core::swarm::world::Observation;
     use pinnace_core::time::Time;
-    use pinnace_core::world::Observation;
 
     use super::*;
 

@@ -1,10 +1,11 @@
 //! The permanent fix for the selection: what to put into a stack file or a database's spec.
 
-use pinnace_core::export::PermanentFix;
 use pinnace_core::history::returned;
+use pinnace_core::pins;
+use pinnace_core::pins::export;
+use pinnace_core::pins::export::PermanentFix;
 use pinnace_core::plan::{Plan, PlanKind};
 use pinnace_core::swarm::GroupKind;
-use pinnace_core::{export, pins};
 
 use crate::model::Model;
 use crate::model::clusters::ClusterState;

@@ -7,11 +7,11 @@ use pinnace_core::history::{
     CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions, undoes_rollback,
     way_back,
 };
-use pinnace_core::id::ServiceId;
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::{digest_of, same, short};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 
 use crate::model::Model;

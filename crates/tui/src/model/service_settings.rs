@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, DATABASE, FailureAction, Node, STACK, Service, ServiceMode};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
-use pinnace_core::world::World;
 
 /// A line of the settings tab.
 #[derive(Clone, Debug, PartialEq, Eq)]

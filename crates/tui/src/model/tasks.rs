@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{Fact, Facts, LookupError};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::{Fact, Facts, LookupError};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Task, TaskState, is_about_image};
-use pinnace_core::world::World;
+use pinnace_core::text::sanitize::clean;
 
 /// Sorts a service's tasks by slot (for a global service by node), the newest task of each slot first.
 pub(crate) fn by_slot<'a>(world: &'a World, service: &ServiceId) -> Vec<&'a Task> {

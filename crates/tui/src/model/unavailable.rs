@@ -1,7 +1,7 @@
 //! The reasons why an action is not possible now. The footer dims such an action, and its key shows the reason.
 
 use crate::action::Action;
-use pinnace_core::id::ChangeId;
+use pinnace_core::swarm::id::ChangeId;
 
 /// The reason why an action is not possible now.
 #[derive(Clone, Debug, PartialEq, Eq)]

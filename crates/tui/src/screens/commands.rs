@@ -1,22 +1,22 @@
 //! What the actions on the selection mean, on whichever screen it was made.
 
-use pinnace_core::spread::UnevenSpread;
+use pinnace_core::diagnosis::spread::UnevenSpread;
 use std::collections::BTreeSet;
 
-use pinnace_core::databases::{DatabaseQuery, DatabaseReport, Effort};
+use pinnace_core::diagnosis::placement::waits_for_placement;
 use pinnace_core::history::{TargetSearch, TimelineEntry};
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinScope, key_for};
-use pinnace_core::placement_diagnosis::waits_for_placement;
 use pinnace_core::plan::EndedHold;
 use pinnace_core::plan::{
     DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
 };
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, member_of};
-use pinnace_core::world::World;
+use pinnace_core::text::sanitize::clean;
 
 use crate::action::Action;
 use crate::model::Model;

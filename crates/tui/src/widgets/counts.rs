@@ -1,9 +1,9 @@
 //! The state of a whole cluster in numbers.
 
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::name_list::plural;
+use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, NodeState};
-use pinnace_core::world::ConnectionState;
+use pinnace_core::text::name_list::plural;
 
 use crate::config::StyleRole;
 use crate::model::Model;

@@ -1,7 +1,7 @@
 //! A finding as lines: its sign, subject and message, then its hint. Its code is in the details.
 
-use pinnace_core::finding::{Finding, Severity};
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::finding::{Finding, Severity};
+use pinnace_core::text::sanitize::clean;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};

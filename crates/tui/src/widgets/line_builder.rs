@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use pinnace_core::name_list::plural;
-use pinnace_core::sanitize::is_printable_ascii;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::is_printable_ascii;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

@@ -47,7 +47,7 @@ impl LineInput {
         let text = text.trim_end();
         let fits = self.text.len() + text.len() <= LONGEST;
         if fits {
-            let text = pinnace_core::sanitize::clean(text);
+            let text = pinnace_core::text::sanitize::clean(text);
             self.text.insert_str(self.at, &text);
             self.at += text.len();
         }

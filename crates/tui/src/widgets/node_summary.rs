@@ -1,9 +1,9 @@
 //! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
 
-use pinnace_core::name_list::{join_names, plural};
-use pinnace_core::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
-use pinnace_core::sanitize::clean;
+use pinnace_core::diagnosis::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Role};
+use pinnace_core::text::name_list::{join_names, plural};
+use pinnace_core::text::sanitize::clean;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;

@@ -1,11 +1,11 @@
 //! The facts about a service: its state, its image, and what is wrong with it.
 
-use pinnace_core::checkup;
+use pinnace_core::diagnosis::health_check;
 use pinnace_core::history::{describe_edits, drift, returned};
 use pinnace_core::image::{apart, short};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::Membership;
 use pinnace_core::swarm::{GroupKey, HealthState, Service};
-use pinnace_core::world::Membership;
+use pinnace_core::text::sanitize::clean;
 
 use crate::config::StyleRole;
 use crate::model::badges::{Badge, image_badges};
@@ -90,7 +90,7 @@ fn trouble(cluster: &ClusterState, service: &Service) -> Vec<SummaryLine> {
             pair("cause", vec![(StyleRole::Text, cause)]);
         }
     }
-    if let Some(task) = checkup::suspect(&cluster.world, service) {
+    if let Some(task) = health_check::suspect(&cluster.world, service) {
         for (label, text) in cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(&cluster.world, task))
         {
             pair(label, vec![(StyleRole::Text, text)]);

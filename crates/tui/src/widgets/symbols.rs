@@ -1,10 +1,10 @@
 //! The symbol, word and role of every status.
 
-use pinnace_core::finding::Severity;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::{ChangeState, ExternalEvent, ExternalEventKind, ServiceAction, StepState};
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, HealthState, Node, NodeState, Task, TaskState};
-use pinnace_core::world::World;
 
 use crate::config::StyleRole;
 

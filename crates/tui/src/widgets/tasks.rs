@@ -2,12 +2,12 @@
 
 use crate::model::clusters::ClusterState;
 use crate::prompts::Copyable;
-use pinnace_core::checkup;
+use pinnace_core::diagnosis::health_check;
 use pinnace_core::image::{ImageRef, digest_of, same, short};
-use pinnace_core::name_list::plural;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Service, Task, TaskState};
-use pinnace_core::world::World;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 
 use crate::config::StyleRole;
 use crate::model::tasks::{self, short_error};
@@ -150,5 +150,5 @@ pub(crate) fn task_dialog(one: &ClusterState, task: &Task, service: &str, offset
 
 /// Returns the command for a shell in a task's container, if that runs.
 pub(crate) fn shell_command(one: &ClusterState, task: &Task) -> Option<String> {
-    checkup::shell_command(&one.world, task, one.endpoint.starts_with("unix://"))
+    health_check::shell_command(&one.world, task, one.endpoint.starts_with("unix://"))
 }

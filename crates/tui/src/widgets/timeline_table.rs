@@ -3,8 +3,8 @@
 use crate::widgets::detail_lines::DetailLines;
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::journal::operator_name;
-use pinnace_core::sanitize::clean;
-use pinnace_core::world::World;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::clean;
 
 use crate::config::StyleRole;
 use crate::model::timeline::HistoryScope;

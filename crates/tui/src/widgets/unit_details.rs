@@ -2,15 +2,15 @@
 
 use crate::widgets::line_builder::edge;
 use crate::widgets::timeline_table::add_entries;
-use pinnace_core::finding::Finding;
 use pinnace_core::history::describe;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of};
 use pinnace_core::plan::Remark;
 use pinnace_core::plan::Scope;
+use pinnace_core::plan::finding::Finding;
 use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, StepAction, Values};
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;

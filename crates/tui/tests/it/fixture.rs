@@ -12,15 +12,15 @@ use std::time::Duration;
 
 use pinnace_core::image::{ImageRef, Platform};
 use pinnace_core::journal::{ChangeSlot, ChangeState, SlotContent, StepState};
-use pinnace_core::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
 use pinnace_core::plan::{ChangeRecord, ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind};
+use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
+use pinnace_core::swarm::world::{ConnectionState, EngineInfo, Observation};
 use pinnace_core::swarm::{
     Availability, EditableFields, Node, NodeDescription, NodeState, Resources, RestartCondition, Role, Service,
     ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash, UpdatePolicy, UpdateState, UpdateStatus,
 };
 use pinnace_core::swarm::{COMPONENT, DATABASE, DB_NODE, STACK};
 use pinnace_core::time::{ClockOffset, Time};
-use pinnace_core::world::{ConnectionState, EngineInfo, Observation};
 
 /// The time of all tests: 2026-11-20T02:14:07Z.
 pub const NOW: Time = Time(1_795_140_847_000);
@@ -392,11 +392,14 @@ pub fn press(state: &mut State, keys: &str) -> Vec<pinnace_tui::msg::Effect> {
 
 /// Answers that the registry does not have this image.
 pub fn not_found(state: &mut State, reference: &str) {
-    let fact = pinnace_core::registry::Fact::Failed { why: pinnace_core::registry::LookupError::NotFound, at: NOW };
+    let fact = pinnace_core::image::registry::Fact::Failed {
+        why: pinnace_core::image::registry::LookupError::NotFound,
+        at: NOW,
+    };
     assert!(ImageRef::parse(reference).is_ok());
     let msg = Msg::QueryAnswered {
         cluster: ClusterId::FIRST,
-        learned: pinnace_core::registry::FactUpdate::Image(reference.into(), fact),
+        learned: pinnace_core::image::registry::FactUpdate::Image(reference.into(), fact),
     };
     update(state, ArrivedMsg { at: state.model.now, msg });
 }

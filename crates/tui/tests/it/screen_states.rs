@@ -1,10 +1,10 @@
 //! Every screen in five conditions of the cluster, for snapshots and pictures.
 
+use pinnace_core::image::registry::{Fact, FactQuery, FactSource, FactUpdate, LookupError, Tags};
 use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction, UnwatchedTime};
-use pinnace_core::registry::{Fact, FactQuery, FactSource, FactUpdate, LookupError, Tags};
+use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::swarm::{GroupKey, REPLICAS, Role, SpecDifference};
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::update;
@@ -222,8 +222,8 @@ fn answers(condition: Condition, effect: Effect) -> Vec<Msg> {
             let lines = if condition == Condition::Empty { Vec::new() } else { lines };
             let news = |news| Msg::Log { log, news };
             vec![
-                news(pinnace_core::logs::LogNews::Lines { lines, is_past: true }),
-                news(pinnace_core::logs::LogNews::Complete),
+                news(pinnace_core::swarm::logs::LogNews::Lines { lines, is_past: true }),
+                news(pinnace_core::swarm::logs::LogNews::Complete),
             ]
         }
         _ => Vec::new(),

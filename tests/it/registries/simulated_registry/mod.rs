@@ -13,7 +13,7 @@ use http::{HeaderMap, Request};
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::rt::TokioIo;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::LookupError;
+use pinnace_core::image::registry::LookupError;
 use pinnace_engine::credentials::{CredentialStore, Redacted, RegistryCredential};
 use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryConnectError, RegistryTransport};
 use serde_json::{Value, json};

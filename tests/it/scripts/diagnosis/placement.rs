@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::placement_diagnosis::{PendingReason, diagnose};
+use pinnace_core::diagnosis::placement::{PendingReason, diagnose};
 use serde_json::json;
 
 use crate::conformance::lay;

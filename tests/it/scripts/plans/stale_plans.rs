@@ -1,9 +1,9 @@
 //! Plans that were overtaken between their making and their claim.
 
+use pinnace_core::image::registry::Facts;
 use pinnace_core::pins::{PinScope, set};
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
-use pinnace_core::registry::Facts;
-use pinnace_core::selector;
+use pinnace_core::swarm::selector;
 use pinnace_engine::execute::StartRefusal;
 
 use crate::scripts::safety::admission::carried_out;

@@ -20,7 +20,7 @@ mod swarm_checks;
 use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 
-use pinnace_core::admission::Request;
+use pinnace_core::change::admission::Request;
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered, Progress};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, execute};
 use tokio::sync::mpsc;

@@ -1,6 +1,6 @@
 //! One table of what is admitted and what is refused. Each row runs through a verb and through the keys of a console.
 
-use pinnace_core::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
+use pinnace_core::change::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
 use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::plan::{Plan, PlanDraft};
 use pinnace_core::settings::{Settings, WriteProtection};

@@ -37,7 +37,7 @@ async fn pins(operator: &Operator, group: &str) -> Vec<String> {
 async fn put_in_force(operator: &Operator, group: &str, text: &str) {
     let cluster = &operator.given.cluster;
     let goal = Goal::Pins { group: GroupKey::parse(group).unwrap(), text: text.to_owned(), set: [].into() };
-    let (mut world, mut facts) = (cluster.world().await.unwrap(), pinnace_core::registry::Facts::default());
+    let (mut world, mut facts) = (cluster.world().await.unwrap(), pinnace_core::image::registry::Facts::default());
     let mut plan = cluster.draft(&goal, &PlanOptions::default(), &mut world, &mut facts).await.unwrap().plan;
     plan.findings.clear();
     plan.steps.clear();

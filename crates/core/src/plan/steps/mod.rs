@@ -16,13 +16,13 @@ use self::node::NodeStep;
 use self::scale::ScaleStep;
 use self::unknown::UnknownStep;
 use super::edits::SpecEdit;
-use crate::databases::control_plane::Delegation;
-use crate::databases::patroni::{MemberRule, PlannedRole};
-use crate::id::{NodeId, ServiceId};
 use crate::image::Digest;
 use crate::journal::Direction;
-use crate::sanitize::clean;
+use crate::swarm::databases::control_plane::Delegation;
+use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{Node, RollbackOrigin, Service, UntouchedHash};
+use crate::text::sanitize::clean;
 use crate::time::{SwarmTime, Time};
 
 /// Keys that a newer version wrote and this version does not know; they are kept.

@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::{Describe, Inverse, Step, StepAction, Target, Values};
-use crate::sanitize::clean;
+use crate::text::sanitize::clean;
 
 /// The data of a step of an unknown kind.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{HealthInput, LOOP_WINDOW};
-use crate::size::memory;
 use crate::swarm::task::{TaskSlotKey, slot_key};
 use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
+use crate::text::size::memory;
 use crate::time::{Time, span};
 
 /// The newest crashes of a service: tasks with its present image and template that ended on their own, although the

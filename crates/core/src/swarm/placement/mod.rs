@@ -12,7 +12,7 @@ use std::fmt;
 use serde_json::Value;
 
 use super::{EditableFields, Node, PLATFORMS, Service, Task, TaskState};
-use crate::id::{NodeId, ServiceId};
+use crate::swarm::id::{NodeId, ServiceId};
 
 pub(crate) use constraint::compared_value;
 pub use resources::{EnginePlugin, HostModePort, NodeDescription, ResourceKind, Resources, Shortage, TaskNeeds};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use crate::size::memory;
+use crate::text::size::memory;
 
 /// CPUs, memory and generic resources: the offer of a node, or the reservation of a task.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

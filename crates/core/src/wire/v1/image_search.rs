@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::ChangeId;
+use crate::image::search::{ImageUse, NewerBuild, UndecidedImage};
 use crate::image::{Digest, digest_of};
-use crate::image_search::{ImageUse, NewerBuild, UndecidedImage};
+use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
 /// The output of `pinnace where --json`.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::contract::ContractViolation;
+use crate::image::contract::ContractViolation;
+use crate::image::registry::{FileEntry, ImageConfig, ImageLayer};
 use crate::image::{Digest, Platform};
-use crate::registry::{FileEntry, ImageConfig, ImageLayer};
 use crate::time::Time;
 
 /// Information about an image reference.

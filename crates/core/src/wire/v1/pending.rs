@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::diagnosis::node_report::NodeReport;
 use crate::history::NodeCondition;
-use crate::node_report::NodeReport;
 use crate::time::Time;
 
 /// The services with pending tasks, and why these are pending.

@@ -175,10 +175,10 @@ mod tests {
     use serde_json::{Value, from_str};
 
     use crate::docker::json_decoder;
-    use pinnace_core::placement_diagnosis::{NodeVerdict, diagnose};
+    use pinnace_core::diagnosis::placement::{NodeVerdict, diagnose};
     use pinnace_core::sample;
+    use pinnace_core::swarm::world::{Observation, World};
     use pinnace_core::swarm::{Availability, Node, Service, ServiceMode, Task, TaskState};
-    use pinnace_core::world::{Observation, World};
 
     /// A service whose tasks Docker Engine 28.5.2 could not place on three nodes of 2 CPUs.
     #[derive(Deserialize)]
@@ -252,7 +252,7 @@ mod tests {
             assert_eq!(found.pending.iter().map(|reason| reason.tasks).sum::<u64>(), one.pending.len() as u64);
             assert!(found.nodes.iter().all(|node| node.verdict != NodeVerdict::Fits), "{}: {found:#?}", one.case);
             compared += 1;
-            if found.pending.iter().any(pinnace_core::placement_diagnosis::PendingReason::is_contradicted) {
+            if found.pending.iter().any(pinnace_core::diagnosis::placement::PendingReason::is_contradicted) {
                 contradicted.push((one.case.as_str(), found));
             }
         }

@@ -12,9 +12,9 @@ use serde_json::value::RawValue;
 use super::super::clock_offset::entered;
 use super::placement_inputs;
 use crate::docker::spec_fields;
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{EditableFields, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, SwarmTime};
 
 /// Deserializes an optional member: null and a value of another type give `None`.

@@ -9,8 +9,8 @@ use std::time::Duration;
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, HoldState, OperatorCommand, Question, Verdict};
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{Canary, ImageStep};
-use pinnace_core::problem::Problem;
 use pinnace_core::swarm::{Service, TaskState};
+use pinnace_core::text::problem::Problem;
 
 use super::Turn;
 use super::probe::ProbeMemory;

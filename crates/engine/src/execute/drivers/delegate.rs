@@ -9,11 +9,11 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, StepPhase};
-use pinnace_core::databases::control_plane::{Delegation, is_open};
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::{SpecImage, Step, StepKind};
-use pinnace_core::problem::Problem;
-use pinnace_core::sanitize::{clean, quoted};
+use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::{clean, quoted};
 
 use super::spec_edit::watch::{Posted, converge};
 use super::{Driver, Turn, service, spec_edit};

@@ -15,17 +15,17 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::OTHER_REVISION;
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, Verdict, overtaken};
-use pinnace_core::check::{planned_update, refusal};
-use pinnace_core::finding::Severity;
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::LookupError;
 use pinnace_core::journal::{Direction, StepState};
+use pinnace_core::plan::check::{planned_update, refusal};
+use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_canary, assess_image};
 use pinnace_core::plan::{Pace, PaceChoice, PaceMeans};
-use pinnace_core::problem::Problem;
-use pinnace_core::registry::LookupError;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{PLACEMENT, SpecCopy, Task, TaskState};
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
+use pinnace_core::text::problem::Problem;
 
 /// What the watch over a step about an image remembers, with its further checks.
 pub(super) struct ImageMemory {

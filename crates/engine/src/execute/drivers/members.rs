@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Verdict};
-use pinnace_core::databases::Effort;
-use pinnace_core::databases::patroni::{Gate, LABEL, MemberRule, PatroniCluster, Situation, Survey, Way};
-use pinnace_core::finding::Code;
-use pinnace_core::id::ServiceId;
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::problem::Problem;
+use pinnace_core::plan::finding::Code;
+use pinnace_core::swarm::databases::Effort;
+use pinnace_core::swarm::databases::patroni::{Gate, LABEL, MemberRule, PatroniCluster, Situation, Survey, Way};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::Turn;

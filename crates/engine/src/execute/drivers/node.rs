@@ -9,13 +9,13 @@ use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{Verdict, node_overtaken};
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::{
     EditedObject, NodeObservation, NodeStep, REJOIN, SpecEdit, Step, assess_node, removal_obstacle,
 };
-use pinnace_core::problem::Problem;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, Service, Task, UntouchedHash, nodes_by_id};
+use pinnace_core::text::problem::Problem;
 
 /// The most services without a running successor whose stored tasks are read at once.
 const EXPLAINED: usize = 8;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use pinnace_core::change::{HoldState, Probe, ProbeAnswer, Verdict};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::ImageStep;
-use pinnace_core::problem::Problem;
+use pinnace_core::text::problem::Problem;
 
 use super::spec_edit::watch::Watch;
 use crate::docker::Job;

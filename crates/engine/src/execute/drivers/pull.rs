@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use pinnace_core::change::{AssignedNode, ChangeEventKind, OperatorCommand, StepPhase, TaskLine};
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::name_list::{join_names, plural};
 use pinnace_core::plan::Pull;
-use pinnace_core::problem::Problem;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Node, Task, TaskState};
+use pinnace_core::text::name_list::{join_names, plural};
+use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::service::{explain_pull, patiently};

@@ -11,13 +11,13 @@ use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::{ChangeEventKind, ReplicaChange, replicas_set};
-use pinnace_core::check::replicas;
-use pinnace_core::finding::Code;
-use pinnace_core::id::ServiceId;
 use pinnace_core::journal::Direction;
+use pinnace_core::plan::check::replicas;
+use pinnace_core::plan::finding::Code;
 use pinnace_core::plan::{Replicas, ScaleStep, assess_scale, counted_replicas};
-use pinnace_core::problem::Problem;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Task, TaskPair, TaskState, shared_database};
+use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
 /// The interval between two reads of the tasks of a database that still stop.

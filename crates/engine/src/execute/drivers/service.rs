@@ -14,15 +14,15 @@ use pinnace_core::change::{
     AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, ServiceObservation, StepProgress, TaskLine,
     Verdict, cause, meddled,
 };
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
 use pinnace_core::journal::Direction;
 use pinnace_core::journal::TemporaryPolicy;
 use pinnace_core::plan::Step;
 use pinnace_core::plan::{EditedObject, SpecEdit};
-use pinnace_core::problem::Problem;
-use pinnace_core::registry::{Fact, LookupError, ResolvedImage};
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, UntouchedHash, is_about_image, nodes_by_id};
+use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
 /// The maximum delay of a change by one registry lookup.

@@ -4,8 +4,8 @@ mod places;
 
 use crate::prompts::TextDialog;
 use pinnace_core::change::OperatorCommand;
-use pinnace_core::finding::Severity;
 use pinnace_core::image::short;
+use pinnace_core::plan::finding::Severity;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

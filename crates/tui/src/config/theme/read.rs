@@ -11,7 +11,7 @@ use super::role::StyleRole;
 use crate::config::inheritance::ParsedFile;
 use crate::config::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
 use crate::config::theme::color;
-use pinnace_core::fuzzy::did_you_mean;
+use pinnace_core::text::fuzzy::did_you_mean;
 
 const SECTIONS: [&str; 3] = ["inherits", "palette", "roles"];
 

@@ -6,9 +6,9 @@ pub(crate) mod view;
 use std::cmp::Reverse;
 use std::iter;
 
-use pinnace_core::fuzzy::Fuzzy;
-use pinnace_core::id::{ChangeId, NodeId, ServiceId};
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::{ChangeId, NodeId, ServiceId};
+use pinnace_core::text::fuzzy::Fuzzy;
 use ratatui::layout::Rect;
 
 use crate::action::Action;
@@ -82,7 +82,7 @@ pub enum PaletteTarget {
     /// Opens a change of a group, by id.
     Change(GroupKey, ChangeId),
     /// Shows a finding in full, and names what it concerns.
-    Finding(Box<pinnace_core::finding::Finding>),
+    Finding(Box<pinnace_core::plan::finding::Finding>),
     /// Shows another cluster, and opens something there.
     Elsewhere(ClusterId, Box<PaletteTarget>),
 }

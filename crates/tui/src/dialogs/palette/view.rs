@@ -1,9 +1,9 @@
 //! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
 
 use pinnace_core::image::short;
-use pinnace_core::name_list::plural;
-use pinnace_core::sanitize::clean;
-use pinnace_core::world::{ConnectionState, World};
+use pinnace_core::swarm::world::{ConnectionState, World};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

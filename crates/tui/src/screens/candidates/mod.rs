@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use pinnace_core::history;
 use pinnace_core::history::{EngineCopy, Pullable, RollbackCandidate, revision_list, wants_of};
-use pinnace_core::id::ServiceId;
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{Goal, RollbackChoice, Scope};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::layout::Rect;

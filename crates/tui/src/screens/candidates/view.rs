@@ -9,8 +9,8 @@
 
 use pinnace_core::history::{CandidateSource, ImageRunOutcome, Pullable, RollbackCandidate};
 use pinnace_core::image::ImageRef;
-use pinnace_core::name_list::plural;
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::Frame;
 use ratatui::layout::Rect;

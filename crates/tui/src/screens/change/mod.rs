@@ -2,27 +2,27 @@
 
 mod view;
 
+use pinnace_core::diagnosis::spread::UnevenSpread;
 use pinnace_core::plan::NodeAction;
-use pinnace_core::spread::UnevenSpread;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use pinnace_core::admission::{Consent, Request, admit};
+use pinnace_core::change::admission::{Consent, Request, admit};
 use pinnace_core::change::{
     CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, Question as Put, contradicted,
     edited_by_others, offer,
 };
-use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::failed_here;
-use pinnace_core::id::{ChangeId, ServiceId};
 use pinnace_core::image::image_at;
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
+use pinnace_core::plan::finding::{Code, Severity};
 use pinnace_core::plan::{Plan, Scope, Step, StepAction, TaskForecast, Values};
-use pinnace_core::problem::Problem;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::default_policy;
+use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -7,11 +7,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use pinnace_core::check::running_image_checks::is_concerned;
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::ImageRef;
+use pinnace_core::plan::check::running_image_checks::is_concerned;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
+use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState, Service};
-use pinnace_core::world::ConnectionState;
 
 use crate::model::Model;
 use crate::model::banner::problem;

@@ -5,9 +5,9 @@ use super::node_pane::spread_note;
 use crate::widgets::line_builder::edge;
 use crate::wrap::wrapped;
 use pinnace_core::history::{ConditionOrigin, node_conditions};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{Node, NodeState};
-use pinnace_core::world::{ConnectionState, Degradation};
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::id::{NodeId, ServiceId};
-use pinnace_core::name_list::plural;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, Node, Service};
+use pinnace_core::text::name_list::plural;
 
 use crate::action::Action;
 use crate::model::Model;

@@ -7,7 +7,7 @@ use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;
 use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
-use pinnace_core::spread::UnevenSpread;
+use pinnace_core::diagnosis::spread::UnevenSpread;
 
 /// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::image::ImageRef;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Health, Node, NodeState, Role, TaskState};
 use pinnace_core::time::Time;
-use pinnace_core::world::World;
 
 use crate::named_enum::named;
 

@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 use pinnace_core::history::drift;
 use pinnace_core::history::returned::Returned;
-use pinnace_core::id::ServiceId;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::pins::PinDoc;
-use pinnace_core::registry::Facts;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::Membership;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service};
 use pinnace_core::time::Time;
-use pinnace_core::world::Membership;
-use pinnace_core::world::World;
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
 use self::service::{missing, row};
@@ -529,11 +529,11 @@ impl FleetOrder {
 
 #[cfg(test)]
 mod tests {
-    use pinnace_core::registry::{Fact, LookupError};
+    use pinnace_core::image::registry::{Fact, LookupError};
     use pinnace_core::sample;
     use pinnace_core::sample::NOW;
+    use pinnace_core::swarm::world::Observation;
     use pinnace_core::swarm::{DATABASE, STACK, Service, ServiceMode, Task, TaskState};
-    use pinnace_core::world::Observation;
 
     use super::*;
     use crate::model::tasks::short_error;

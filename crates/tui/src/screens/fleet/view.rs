@@ -9,8 +9,8 @@
 //!             │ the selected row's last tasks, unless its details stand beside the list
 //! ```
 
-use pinnace_core::sanitize::clean;
-use pinnace_core::world::ConnectionState;
+use pinnace_core::swarm::world::ConnectionState;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

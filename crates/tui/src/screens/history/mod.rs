@@ -6,13 +6,13 @@ use pinnace_core::history::{Episode, episodes};
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::TimelineEntry;
-use pinnace_core::id::ChangeId;
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, StepState, UnwatchedTime};
 use pinnace_core::plan::{Plan, Scope, Step, Values};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::World;
+use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::swarm::world::World;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use pinnace_core::logs::{LogEntry, is_late};
+use pinnace_core::swarm::logs::{LogEntry, is_late};
 use pinnace_core::time::Time;
 
 use crate::filter::TextFilter;
@@ -218,7 +218,7 @@ impl LogBuffer {
 mod tests {
     use std::sync::Arc;
 
-    use pinnace_core::logs::{LogOrigin, LoggedTask, StyledText};
+    use pinnace_core::swarm::logs::{LogOrigin, LoggedTask, StyledText};
 
     use super::*;
 

@@ -131,7 +131,7 @@ impl LogPage {
 mod tests {
     use std::sync::Arc;
 
-    use pinnace_core::logs::{LogEntry, LogOrigin, StyledText};
+    use pinnace_core::swarm::logs::{LogEntry, LogOrigin, StyledText};
 
     use super::*;
 

@@ -5,13 +5,13 @@ mod view;
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::RolledBack;
-use pinnace_core::id::ServiceId;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::updates::{self, Level, Offer, Outdated, Survey};
 use pinnace_core::plan::Scope;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::GroupKey;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
-use pinnace_core::updates::{self, Level, Offer, Outdated, Survey};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -7,10 +7,10 @@
 //! ```
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::updates::{Level, Outdated};
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, is_postgres, member_of};
-use pinnace_core::updates::{Level, Outdated};
-use pinnace_core::world::World;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

@@ -5,9 +5,9 @@ mod token;
 use std::collections::BTreeSet;
 
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::tags::TagCandidate;
 use pinnace_core::pins::PinScope;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::tags::TagCandidate;
 
 use self::token::PinImageValue;
 use crate::action::Action;

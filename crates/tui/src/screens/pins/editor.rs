@@ -1,7 +1,7 @@
 //! The text buffer of the pins editor. The text area serves as the editing model only:
 //! its key bindings are off, and its drawing is not used.
 
-use pinnace_core::sanitize;
+use pinnace_core::text::sanitize;
 use tui_textarea::{CursorMove, TextArea};
 
 use crate::action::Action;

@@ -7,8 +7,8 @@
 //!       │ hint: …
 //! ```
 
-use pinnace_core::finding::Finding;
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::finding::Finding;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};

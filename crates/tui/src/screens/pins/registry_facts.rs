@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::check;
+use pinnace_core::image::registry::{BaseStatus, Fact, FactSource, ResolvedImage, base_verdict};
 use pinnace_core::image::{ImageRef, Platform, digest_of};
-use pinnace_core::registry::{BaseStatus, Fact, FactSource, ResolvedImage, base_verdict};
-use pinnace_core::sanitize::clean;
-use pinnace_core::size::size;
+use pinnace_core::plan::check;
 use pinnace_core::swarm::Service;
+use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::size::size;
 use pinnace_core::time::{Time, age};
 
 use crate::model::clusters::ClusterState;

@@ -6,16 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use pinnace_core::check::SpannedFinding;
-use pinnace_core::finding::{Finding, Severity, gathered};
-use pinnace_core::id::ServiceId;
 use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::{Fact, FactQuery, ResolvedImage};
+use pinnace_core::pins;
 use pinnace_core::pins::{ImageOrigin, PinDoc, PinScope};
-use pinnace_core::registry::{Fact, FactQuery, ResolvedImage};
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::check;
+use pinnace_core::plan::check::SpannedFinding;
+use pinnace_core::plan::finding::{Finding, Severity, gathered};
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-use pinnace_core::{check, pins};
 
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::SavedDraft;

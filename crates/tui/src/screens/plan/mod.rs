@@ -9,19 +9,19 @@ use crate::widgets::unit_details::effects;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::admission::{Consent, Freshness, Request};
-use pinnace_core::check;
-use pinnace_core::finding::{Code, Guess, Severity};
-use pinnace_core::id::ServiceId;
-use pinnace_core::name_list::plural;
+use pinnace_core::change::admission::{Consent, Freshness, Request};
+use pinnace_core::image::registry::{Fact, FactQuery};
+use pinnace_core::plan::check;
+use pinnace_core::plan::finding::{Code, Guess, Severity};
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget,
     RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, identity, plan,
 };
-use pinnace_core::registry::{Fact, FactQuery};
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;

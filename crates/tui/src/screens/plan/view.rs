@@ -15,14 +15,14 @@ use pinnace_core::plan::PlanKind;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::history::describe;
 use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
+use pinnace_core::plan::finding::{Finding, Severity};
 use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
-use pinnace_core::sanitize::clean;
 use pinnace_core::settings::WriteProtection;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

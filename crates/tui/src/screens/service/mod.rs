@@ -4,17 +4,17 @@ mod placement;
 mod placement_view;
 mod view;
 
-use pinnace_core::checkup;
+use pinnace_core::diagnosis::health_check;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use pinnace_core::id::ServiceId;
-use pinnace_core::placement_diagnosis::{PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement};
+use pinnace_core::diagnosis::placement::{PlacementDiagnosis, RemedyAction, diagnose, waits_for_placement};
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::Scope;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Task};
-use pinnace_core::world::World;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -279,8 +279,8 @@ impl Screen for ServiceState {
             wants.extend(network_queries(model.world(), service));
         }
         if let Some(service) = model.world().services.get(&self.service) {
-            let chosen = self.chosen_task(model.world()).filter(|task| checkup::is_suspect(service, task));
-            let suspects = checkup::suspect(model.world(), service).into_iter().chain(chosen);
+            let chosen = self.chosen_task(model.world()).filter(|task| health_check::is_suspect(service, task));
+            let suspects = health_check::suspect(model.world(), service).into_iter().chain(chosen);
             wants.extend(suspects.map(|task| FactQuery::Checkup(task.id.clone())));
         }
         wants

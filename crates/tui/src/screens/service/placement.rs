@@ -1,10 +1,10 @@
 //! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
 
-use pinnace_core::name_list::plural;
-use pinnace_core::placement_diagnosis::{
+use pinnace_core::diagnosis::placement::{
     ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
 };
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 
 use crate::action::{Action, KeyContext};
 use crate::model::Model;

@@ -11,10 +11,10 @@
 //!      docker node update --availability active wrk-3
 //! ```
 
-use pinnace_core::placement_diagnosis::{
+use pinnace_core::diagnosis::placement::{
     ConditionState, NodeConditionCheck, NodeSuitability, NodeVerdict, PlacementDiagnosis,
 };
-use pinnace_core::sanitize::clean;
+use pinnace_core::text::sanitize::clean;
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};

@@ -1,10 +1,10 @@
 //! The texts of the completion list.
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::problem::Problem;
-use pinnace_core::registry::tags::{ImageRunState, TagCandidate};
-use pinnace_core::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
+use pinnace_core::image::registry::{Fact, LookupError, Stability, VersionManifestOrigin};
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 
 use crate::action::{Action, KeyContext};

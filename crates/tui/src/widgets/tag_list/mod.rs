@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::history::returned::RollbackDecision;
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::tags::{self, ProposedImage, TagCandidate};
-use pinnace_core::registry::{Fact, FactQuery};
+use pinnace_core::image::registry::tags::{self, ProposedImage, TagCandidate};
+use pinnace_core::image::registry::{Fact, FactQuery};
 
 use crate::model::clusters::ClusterState;
 
@@ -168,7 +168,7 @@ fn found(list: &CompletionState) -> Vec<Completion> {
 
 /// Returns the tag that differs from the typed one by a typing mistake.
 fn similar(list: &CompletionState) -> Option<usize> {
-    let tag = pinnace_core::fuzzy::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
+    let tag = pinnace_core::text::fuzzy::nearest(&list.typed, list.all.iter().map(|image| image.tag.as_str()))?;
     list.all.iter().position(|image| image.tag == tag)
 }
 

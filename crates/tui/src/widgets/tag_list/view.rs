@@ -8,8 +8,8 @@
 //!   └──────────────────────────────────────────────────────────────────┘
 //! ```
 
-use pinnace_core::registry::tags::{ImageRunState, TagCandidate};
-use pinnace_core::sanitize::clean;
+use pinnace_core::image::registry::tags::{ImageRunState, TagCandidate};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time;
 use ratatui::Frame;
 use ratatui::layout::Rect;

@@ -9,9 +9,9 @@ use pinnace_tui::widgets::tag_list::CompletionState;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::{Fact, FactSource, FactUpdate, LookupError, RateLimit, ResolvedImage};
-use pinnace_core::registry::{VersionManifest, VersionManifestOrigin};
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, LookupError, RateLimit, ResolvedImage};
+use pinnace_core::image::registry::{VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
 
 use crate::changes::completion_states::{

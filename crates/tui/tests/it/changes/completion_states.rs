@@ -6,8 +6,10 @@ use pinnace_tui::msg::{Effect, Msg};
 use std::sync::Arc;
 
 use pinnace_core::image::Digest;
-use pinnace_core::registry::{Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage, Tags};
-use pinnace_core::registry::{VersionManifest, VersionManifestOrigin};
+use pinnace_core::image::registry::{
+    Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage, Tags,
+};
+use pinnace_core::image::registry::{VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
 
 use crate::fixture::press;

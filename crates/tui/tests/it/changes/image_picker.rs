@@ -1,9 +1,9 @@
 //! Tests of the list of images to pin without the editor: keys, effects, and the plan.
 
 use pinnace_core::change::ChangeEventKind;
+use pinnace_core::image::registry::{Fact, FactQuery, FactUpdate, LookupError};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::Goal;
-use pinnace_core::registry::{Fact, FactQuery, FactUpdate, LookupError};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;

@@ -2,8 +2,8 @@
 
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::{Goal, ReplicaTarget, Replicas};
+use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{ServiceMode, Task, TaskState};
-use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::model::clusters::ClusterId;

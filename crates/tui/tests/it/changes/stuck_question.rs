@@ -4,7 +4,7 @@
 use pinnace_core::change::{ChangeEventKind, OperatorCommand};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::world::Observation;
+use pinnace_core::swarm::world::Observation;
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

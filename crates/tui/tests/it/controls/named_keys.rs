@@ -1,6 +1,6 @@
 //! Tests of the keys that texts name: each works where the text is shown.
 
-use pinnace_core::finding::Code;
+use pinnace_core::plan::finding::Code;
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::{State, resolve};
 use pinnace_tui::model::unavailable::Unavailable;

@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::registry::{Fact, FactSource, FactUpdate, ImageInfo};
+use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, ImageInfo};
+use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation};
 use pinnace_core::swarm::{NodeState, TaskState};
 use pinnace_core::time::Time;
-use pinnace_core::world::{ApiList, ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::update::{follow_up, is_behind, take_in, update};

@@ -8,12 +8,12 @@ use pinnace_tui::msg::{Effect, Msg};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use pinnace_core::image::{Digest, ImageRef, Platform};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::{
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::{
     BuildStep, Fact, FactSource, FactUpdate, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer,
     IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
 };
+use pinnace_core::image::{Digest, ImageRef, Platform};
 use pinnace_core::time::Time;
 
 use crate::fixture::{NOW, PG, console, history, pinned, press};
@@ -196,7 +196,7 @@ fn with_contract(width: u16, height: u16, contract: &str) -> State {
     let units = [("queue", "queue", "rabbitmq:4.0-management", QUEUE)];
     let mut change = crate::fixture::change("service/queue", 1, pinnace_core::journal::ChangeState::Done, 3, &units);
     for seen in &mut change {
-        if let pinnace_core::world::Observation::Record { record: Some(record), .. } = seen {
+        if let pinnace_core::swarm::world::Observation::Record { record: Some(record), .. } = seen {
             record.plan.pins_after = Some(format!("contract = \"{contract}\"\nimage = \"{QUEUE}\"\n"));
         }
     }

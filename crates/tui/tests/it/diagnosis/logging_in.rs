@@ -9,9 +9,9 @@ use pinnace_tui::msg::{Effect, Msg};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use pinnace_core::redacted::Redacted;
-use pinnace_core::registry::FactQuery;
-use pinnace_core::registry::{Fact, FactUpdate, LookupError};
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::{Fact, FactUpdate, LookupError};
+use pinnace_core::text::redacted::Redacted;
 
 use crate::fixture::press;
 use crate::pictures::screens::{lines_of, picture};

@@ -1,7 +1,7 @@
 //! Tests of the screen of logs: keys and lines in, effects and the screen out.
 
-use pinnace_core::id::ServiceId;
-use pinnace_core::logs::{LogGap, LogNews};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::logs::{LogGap, LogNews};
 use pinnace_core::time::Time;
 use pinnace_tui::app::State;
 use pinnace_tui::app::stack::OpenScreen;

@@ -1,11 +1,11 @@
 //! Tests of the details of the selected row: what they say, where they stand, and what is asked for them.
 
 use pinnace_core::change::{ChangeEventKind, StepPhase};
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeState, Direction, StepState};
-use pinnace_core::registry::FactQuery;
+use pinnace_core::swarm::world::Observation;
 use pinnace_core::swarm::{SpecNames, TaskState, UpdateState};
 use pinnace_core::time::Time;
-use pinnace_core::world::Observation;
 use pinnace_tui::app::State;
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::{Effect, Msg};

@@ -2,9 +2,9 @@
 
 use pinnace_core::journal::ChangeState;
 use pinnace_core::sample;
+use pinnace_core::swarm::world::{ConnectionState, Observation};
 use pinnace_core::swarm::{Role, TaskState, UpdateState, UpdateStatus};
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;
 use pinnace_tui::app::remembered::RememberedLayout;
 use pinnace_tui::app::stack::OpenScreen;

@@ -2,7 +2,7 @@
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind};
 use pinnace_core::journal::ChangeState;
-use pinnace_core::world::Observation;
+use pinnace_core::swarm::world::Observation;
 use pinnace_tui::app::stack::OpenScreen;
 use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::model::clusters::ClusterId;

@@ -9,8 +9,8 @@ use pinnace_tui::screens::fleet::rows::{FleetRow, total_lines};
 use std::fmt::Write as _;
 use std::sync::OnceLock;
 
-use pinnace_core::registry::{Fact, FactSource, FactUpdate, LookupError};
-use pinnace_core::world::{ConnectionState, Observation};
+use pinnace_core::image::registry::{Fact, FactSource, FactUpdate, LookupError};
+use pinnace_core::swarm::world::{ConnectionState, Observation};
 use ratatui::buffer::Buffer;
 use ratatui::style::Color;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::change::Probe;
-use crate::id::NodeId;
+use crate::swarm::id::NodeId;
 use crate::time::span;
 
 /// The precautions of one step.
@@ -71,7 +71,7 @@ impl Care {
 
     /// Says what was checked of tasks that stayed up for some time.
     pub fn checked(&self, tasks: usize, settle: Duration, is_probed: bool) -> String {
-        let tasks = format!("{tasks} {}", crate::name_list::plural(tasks, "task"));
+        let tasks = format!("{tasks} {}", crate::text::name_list::plural(tasks, "task"));
         let up = if settle.is_zero() {
             format!("{tasks} started")
         } else {

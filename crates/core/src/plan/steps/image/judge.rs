@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use crate::change::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken, waiting};
-use crate::check::rollout_end::{LATE, watch_time};
 use crate::journal::Direction;
+use crate::plan::check::rollout_end::{LATE, watch_time};
 use crate::swarm::{FailureAction, Node, Task, TaskState, UpdateState};
 use crate::time::span;
 

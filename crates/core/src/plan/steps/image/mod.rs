@@ -18,12 +18,12 @@ use super::{
     CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
     StepKind, StepService, Target, Values,
 };
-use crate::id::ServiceId;
 use crate::image::digest_of;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
-use crate::sanitize::{clean, quoted};
+use crate::swarm::id::ServiceId;
 use crate::swarm::{TEMPLATE, UPDATE_POLICY, UntouchedHash};
+use crate::text::sanitize::{clean, quoted};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use super::pace::{Pace, PaceChoice, PaceMeans};
 use super::planning::matches_target;
-use crate::check::planned_update::one_shot;
-use crate::finding::Code;
 use crate::history::{RunVerdict, evidence};
 use crate::image::{ImageRef, digest_of, short};
+use crate::plan::check::planned_update::one_shot;
 use crate::plan::duration::batches;
+use crate::plan::finding::Code;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
 use crate::plan::{CredentialOrigin, PlanKind, Step, TaskImpact};
-use crate::size::size;
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
+use crate::text::size::size;
 use crate::time::{age, span};
 
 /// The place of the note: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
@@ -205,7 +205,7 @@ impl Planner<'_> {
             CredentialOrigin::Stored
                 if moves
                     && self.kind != PlanKind::Rollback
-                    && self.facts.image(target).failed() != Some(&crate::registry::LookupError::ImageId) =>
+                    && self.facts.image(target).failed() != Some(&crate::image::registry::LookupError::ImageId) =>
             {
                 Some(format!("credentials: none known for {to}, neither here nor in the service"))
             }
@@ -360,9 +360,9 @@ mod tests {
     use super::*;
     use crate::plan::{Goal, PlanOptions, RedeployImage, Scope, plan};
     use crate::sample;
+    use crate::swarm::world::{Observation, World};
     use crate::swarm::{GroupKey, UpdatePolicy};
     use crate::time::Time;
-    use crate::world::{Observation, World};
 
     #[test]
     fn no_more_tasks_may_be_down_than_restart() {

@@ -1,16 +1,16 @@
 //! Warnings that a plan may not address why a service fails, or may cost its way back.
 
 use super::ImageStep;
-use crate::finding::{Code, Finding, Severity};
 use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
+use crate::image::registry::FactQuery;
 use crate::image::{same, short};
-use crate::name_list::plural;
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{PlanKind, Step, StepAction};
-use crate::registry::FactQuery;
-use crate::sanitize::{clean, quoted};
+use crate::swarm::world::{OtherEdit, World};
 use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
-use crate::world::{OtherEdit, World};
+use crate::text::name_list::plural;
+use crate::text::sanitize::{clean, quoted};
 
 /// Says that only the operator can undo an edit.
 pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or use `docker service update`";

@@ -5,15 +5,18 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::pace::{Pace, PaceChoice, PaceMeans};
-use crate::check::ReplacementOrder;
-use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::check::planned_update::{PlannedUpdate, one_shot};
-use crate::finding::{Code, Finding, Severity};
 use crate::history::drift::Drift;
 use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here, redone};
+use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::image::{ImageRef, apart, is_equivalent};
+use crate::pins;
 use crate::pins::{EffectiveImage, ImageOrigin, effective};
+use crate::plan::check;
+use crate::plan::check::ReplacementOrder;
+use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::plan::check::planned_update::{PlannedUpdate, one_shot};
 use crate::plan::edits::edits;
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::options::{
     CredentialPolicy, UpdateOrderOption, forbids_start_first, has_start_first, needs_stop_first, with_order,
 };
@@ -23,12 +26,10 @@ use crate::plan::{
     CandidateNode, CredentialOrigin, DriftResolution, ImageStep, PlanKind, RedeployImage, Scope, SpecImage, Step,
     StepAction, StepKind, TaskImpact,
 };
-use crate::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::swarm::{
     EditableFields, FailureAction, HealthState, NodeLoads, PORTS, STACK_IMAGE, Service, ServiceMode, SpecDifference,
     SpecField, Task, TaskState, UPDATE_POLICY, UntouchedHash, admits, candidates, member_of, with_image,
 };
-use crate::{check, pins};
 
 impl Planner<'_> {
     /// Plans a service whose effective image differs from that of the document in force, or that is no

@@ -3,21 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::other_causes::other_edit;
-use crate::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
     is_known_beside_journal, queries, steps, undoes_rollback,
 };
-use crate::id::ChangeId;
 use crate::image::ImageRef;
+use crate::image::registry::FactQuery;
+use crate::pins;
 use crate::pins::{PinDoc, PinScope, means};
+use crate::plan::check;
+use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::is_last_resort;
 use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target};
-use crate::registry::FactQuery;
+use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, SpecDifference, member_of};
-use crate::{check, pins};
 
 /// Warns about a rollback to an image that is not known to have run in the service.
 fn not_known_to_run(case: &ImageCheckInput<'_>) -> Finding {

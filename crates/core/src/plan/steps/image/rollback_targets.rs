@@ -4,20 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::other_causes::COPY_IS_GONE;
-use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, RollbackTarget, RunVerdict, TargetSearch, earlier, has_own_trouble, image_way_back, journal_way,
     queries, revisions, steps, way_back,
 };
-use crate::id::ChangeId;
 use crate::image::Digest;
-use crate::image_tag::constancy;
-use crate::name_list::join_names;
+use crate::image::registry::FactQuery;
+use crate::image::tag::constancy;
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{ImageStep, Restore, Scope};
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::id::ChangeId;
 use crate::swarm::{GroupKind, HealthState, Service, member_of};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 
 /// The time within which the updates of healthy services count as the last one of their group.
 const TOGETHER: Duration = Duration::from_secs(600);

@@ -3,12 +3,12 @@
 //! No client can read them. They count as refused if the newest pull failed for an image that needs a login, and that the
 //! operator's login gets.
 
-use crate::finding::{Code, Finding, Severity};
 use crate::image::ImageRef;
+use crate::image::registry::FactQuery;
 use crate::journal::StepState;
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::{CredentialOrigin, CredentialPolicy, PlanKind, Step};
-use crate::registry::FactQuery;
 use crate::swarm::{Service, Task};
 use crate::time::Time;
 
@@ -37,7 +37,8 @@ impl Planner<'_> {
         let image = ImageRef::parse(&failed.image).ok().filter(|image| image.host == host && self.has_login(host))?;
         let (public, ours) = (FactQuery::Public(image.text.clone()), FactQuery::Image(image.text.clone()));
         let is_private = self.facts.exists(&public).known() == Some(&false);
-        self.wants.extend([public, ours].into_iter().filter(|query| !crate::check::is_answered(query, self.facts)));
+        self.wants
+            .extend([public, ours].into_iter().filter(|query| !crate::plan::check::is_answered(query, self.facts)));
         self.facts.image(&image.text).known().filter(|_| is_private)?;
         self.wants.extend(self.unread_steps(service));
         let age = match self.last_sent(service) {

@@ -7,16 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::task_forecast::{OtherInstances, TaskFate, TaskForecast};
-use crate::check::listed;
-use crate::id::{NodeId, ServiceId};
+use crate::image::registry::FactQuery;
+use crate::plan::check::listed;
 use crate::plan::steps::image::planning::matches_target;
-use crate::registry::FactQuery;
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::world::World;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
 };
 use crate::swarm::{UpdateState, is_postgres, member_of};
 use crate::time::{Time, age};
-use crate::world::World;
 
 /// The number of tasks that the engine keeps of a slot by default; older ones are forgotten.
 const KEPT: usize = 5;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::finding::{Code, Finding, Severity};
-use crate::name_list::join_names;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::world::World;
 use crate::swarm::{Database, GroupKey, GroupKind, Service, Task, TaskState};
-use crate::world::World;
+use crate::text::name_list::join_names;
 
 /// The most services that a finding names.
 const NAMED: usize = 5;

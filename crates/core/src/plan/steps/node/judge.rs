@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{EditedFieldsState, TaskLine, Verdict, node_overtaken};
-use crate::id::{NodeId, ServiceId};
 use crate::journal::Direction;
-use crate::name_list::{join_names, plural};
 use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
+use crate::text::name_list::{join_names, plural};
 use crate::time::age;
 
 /// One observation of a step's node, with the context to judge it.

@@ -15,11 +15,11 @@ use super::{
     Describe, EditedObject, HeldValues, Inverse, SpecChange, Step, StepAction, StepKind, Target, TaskImpact, TaskWords,
     Values,
 };
-use crate::id::{NodeId, ServiceId};
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
-use crate::sanitize::{clean, quoted};
+use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{AVAILABILITY, NODE_ROLE, Node, UntouchedHash, WHOLE_NODE};
+use crate::text::sanitize::{clean, quoted};
 
 /// The data of a step on a node. A node that is drained with others is paused first, by a step of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,23 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::drain_forecast::{DrainForecast, queries, tasks_on};
 use super::manager_votes::ManagerVotes;
 use super::task_forecast::at_most;
-use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
-use crate::id::NodeId;
+use crate::image::registry::FactQuery;
 use crate::image::short;
-use crate::name_list::{join_names, plural};
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, NodeAction, NodeStep, OtherInstances, RollbackChoice, Step, StepAction, StepKind, TaskFate,
     TaskForecast, TaskImpact,
 };
-use crate::problem::Problem;
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::id::NodeId;
 use crate::swarm::{
     AVAILABILITY, Availability, Database, GroupKey, Node, NodeNames, NodeState, OwnTasks, Role, Service, ServiceMode,
     TaskState, WHOLE_NODE, admits, candidates, member_of,
 };
+use crate::text::name_list::{join_names, plural};
+use crate::text::problem::Problem;
+use crate::text::sanitize::clean;
 
 /// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
@@ -524,16 +524,16 @@ fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
 #[cfg(test)]
 mod tests {
 
-    use crate::finding::{Code, Severity};
+    use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
+    use crate::plan::finding::{Code, Severity};
     use crate::plan::*;
-    use crate::registry::{Fact, FactQuery, Facts, LookupError};
     use crate::sample;
+    use crate::swarm::world::{Observation, World};
     use crate::swarm::{
         Availability, COMPONENT, DATABASE, DB_NODE, Node, NodeState, Resources, RestartLimit, Role, Service,
         ServiceMode, Task, TaskState,
     };
     use crate::time::Time;
-    use crate::world::{Observation, World};
     use NodeAction::{Demote, Promote};
     use TaskFate::{Ends, Lost, MayStrand, Moves, Stays, Stranded};
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::ServiceId;
 use crate::image::{digest_of, short};
-use crate::name_list::join_names;
 use crate::plan::Step;
-use crate::sanitize::clean;
 use crate::swarm::GroupKey;
+use crate::swarm::id::ServiceId;
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
 
 /// The most services that a line names.
 const NAMED: usize = 8;

@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use super::{PlannedPart, Restore, RestoreEnd, StepParts};
-use crate::finding::{Code, Finding, Severity};
 use crate::history::{
     CandidateSource, Revision, RollbackTarget, RunVerdict, field_word, is_failing, offered, part_words, revisions,
 };
+use crate::image::registry::FactQuery;
 use crate::image::{apart, same};
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
 use crate::swarm::{
     Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
     Service, SpecCopy, SpecPart, UntouchedHash, member_of,
 };
+use crate::text::sanitize::clean;
 
 /// What a rollback does to a service of which more than the image differs.
 pub(crate) struct ChosenParts {

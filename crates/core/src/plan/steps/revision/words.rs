@@ -2,7 +2,7 @@
 
 use super::PlannedPart;
 use crate::plan::{ImageStep, Step};
-use crate::sanitize::clean;
+use crate::text::sanitize::clean;
 
 impl PlannedPart {
     /// Says what the rollback does with the part: `restored`, `stays`, or why it cannot be restored.

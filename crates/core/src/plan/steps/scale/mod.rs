@@ -9,11 +9,11 @@ use super::{
     CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
     StepKind, StepService, Target, TaskWords, Values,
 };
-use crate::id::ServiceId;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
-use crate::sanitize::quoted;
+use crate::swarm::id::ServiceId;
 use crate::swarm::{ServiceMode, UntouchedHash};
+use crate::text::sanitize::quoted;
 
 /// The data of a step that sets the number of replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,21 +5,21 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::counted;
-use crate::check::image_check_input::FindingWithoutSubject;
-use crate::check::replicas::{self, PlannedReplicas};
-use crate::finding::{Code, Finding, Severity};
 use crate::history::landings;
-use crate::id::ChangeId;
+use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, Direction, StepState};
-use crate::name_list::{join_names, plural};
+use crate::plan::check::image_check_input::FindingWithoutSubject;
+use crate::plan::check::replicas::{self, PlannedReplicas};
+use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::Planner;
 use crate::plan::{
     CandidateNode, ImageStep, PlanKind, ReplicaTarget, Replicas, ScaleStep, Scope, SpecEdit, SpecImage, Step,
     StepAction, StepKind, TaskImpact,
 };
-use crate::registry::FactQuery;
-use crate::sanitize::clean;
+use crate::swarm::id::ChangeId;
 use crate::swarm::{NodeLoads, REPLICAS, Service, ServiceMode, Task, member_of, scale_down};
+use crate::text::name_list::{join_names, plural};
+use crate::text::sanitize::clean;
 use crate::time::age;
 
 /// The most nodes or slots that a note names.
@@ -293,14 +293,14 @@ fn shrinkage(tasks: &[Task], service: &Service, running: u64, (now, to): (u64, u
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::admission::{Consent, plan_needs};
+    use crate::change::admission::{Consent, plan_needs};
     use crate::history::{TargetSearch, way_back};
+    use crate::image::registry::Facts;
     use crate::journal::{ChangeSlot, ChangeState, SlotContent};
     use crate::plan::{ChangeRecord, Goal, PlanDraft, PlanOptions, RollbackChoice, plan};
-    use crate::registry::Facts;
     use crate::sample;
+    use crate::swarm::world::{Observation, World};
     use crate::swarm::{GroupKey, TaskState};
-    use crate::world::{Observation, World};
 
     fn group() -> GroupKey {
         GroupKey::parse("service/web").unwrap()

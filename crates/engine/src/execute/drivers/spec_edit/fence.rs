@@ -13,9 +13,9 @@ use crate::execute::drivers::Turn;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use pinnace_core::change::EditedFieldsState;
-use pinnace_core::check::planned_update::one_shot;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::EditedObject;
+use pinnace_core::plan::check::planned_update::one_shot;
 use pinnace_core::swarm::{PartsHash, Task, TaskState, UpdateState};
 
 /// The maximum number of fencing writes.

@@ -19,8 +19,8 @@ use crate::execute::run::ChangeRun;
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, has_target};
 use pinnace_core::journal::{Direction, StepState, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{EditedObject, SpecEdit, Step};
-use pinnace_core::problem::Problem;
 use pinnace_core::swarm::UntouchedHash;
+use pinnace_core::text::problem::Problem;
 
 /// The interval between two reads of an object whose update has an unknown result.
 pub(super) const RETRY: Duration = Duration::from_millis(300);
@@ -285,10 +285,6 @@ async fn begin<'a, K: SpecEditor>(
 }
 
 /// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
-#[expect(
-    clippy::too_many_lines,
-    reason = "the order of its checks and writes is the protocol, and reads best in one piece"
-)]
 async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;

@@ -12,7 +12,7 @@ use pinnace_core::change::{
     ChangeEventKind, EditedFieldsState, OperatorCommand, Question, StepPhase, TaskLine, Verdict, after, stuck,
 };
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::problem::Problem;
+use pinnace_core::text::problem::Problem;
 
 /// The interval between two readings.
 const LOOK: Duration = Duration::from_millis(250);

@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::change::{Question, contradiction_note};
-use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::id::{NodeId, ServiceId};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::{ChangeState, StepState};
-use pinnace_core::name_list::join_names;
+use pinnace_core::plan::finding::{Code, Finding, Severity};
 use pinnace_core::plan::{NodeAction, PlacedImageStep, Plan, PlanKind, Step, StepService};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Service, ServiceMode, Task, TaskState};
+use pinnace_core::text::name_list::join_names;
+use pinnace_core::text::sanitize::clean;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};

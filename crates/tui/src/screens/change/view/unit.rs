@@ -5,11 +5,11 @@ use std::time::Duration;
 use pinnace_core::change::{Question, StepPhase, StepProgress, TaskLine};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::logs::LogOrigin;
 use pinnace_core::plan::{Plan, Step, StepAction, TaskWords, Values};
-use pinnace_core::problem::Problem;
-use pinnace_core::sanitize::clean;
 use pinnace_core::swarm::NodeState;
+use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use ratatui::text::Line;
 

@@ -4,16 +4,16 @@ pub(crate) mod strip;
 
 use crate::widgets::line_builder::edge;
 use crate::widgets::timeline_table::add_entries;
-use pinnace_core::finding::Severity;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
-use pinnace_core::name_list::plural;
 use pinnace_core::pins;
 use pinnace_core::pins::{MANIFEST, PinScope};
 use pinnace_core::plan::Scope;
-use pinnace_core::sanitize::clean;
+use pinnace_core::plan::finding::Severity;
+use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::swarm::{GroupKey, HealthState, NodeState, Service};
-use pinnace_core::world::ConnectionState;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 

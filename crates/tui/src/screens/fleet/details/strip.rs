@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::history::timeline;
-use pinnace_core::id::ServiceId;
-use pinnace_core::name_list::plural;
 use pinnace_core::plan::Scope;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{Availability, GroupKey, Node, NodeState, Task, TaskState};
-use pinnace_core::world::World;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::history::returned;
-use pinnace_core::id::ServiceId;
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::Step;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, Service, is_postgres};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
 use crate::model::changes;

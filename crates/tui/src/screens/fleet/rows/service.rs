@@ -6,10 +6,10 @@ use pinnace_core::history::{changed_since_good, returned};
 use pinnace_core::journal::{ChangeEntry, StepState};
 use pinnace_core::pins::{PinDoc, PinScope};
 use pinnace_core::plan::{Step, StepAction, Values};
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::{ConnectionState, World};
 use pinnace_core::swarm::{GroupKey, GroupKind, Health, HealthState, NodeState, Service, TaskState, member_of};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::badges::{Badge, badges};
 use crate::model::changes;

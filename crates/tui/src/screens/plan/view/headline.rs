@@ -2,15 +2,15 @@
 
 use crate::widgets::line_builder::ascii;
 use crate::widgets::symbols;
-use pinnace_core::admission::Freshness;
-use pinnace_core::finding::Guess;
+use pinnace_core::change::admission::Freshness;
 use pinnace_core::image::image_at;
-use pinnace_core::name_list::plural;
+use pinnace_core::image::registry::FactQuery;
+use pinnace_core::plan::finding::Guess;
 use pinnace_core::plan::{CredentialOrigin, Plan};
-use pinnace_core::registry::FactQuery;
-use pinnace_core::sanitize::clean;
+use pinnace_core::swarm::world::ConnectionState;
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
-use pinnace_core::world::ConnectionState;
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};

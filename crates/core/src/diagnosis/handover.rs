@@ -1,0 +1,337 @@
+//! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::history::{Episode, TimelineEntry, episodes, incident_timeline, node_conditions, returned, unread};
+use crate::image::registry::FactQuery;
+use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, StepState, operator_name};
+use crate::pins::export;
+use crate::plan::Scope;
+use crate::swarm::world::{ConnectionState, World};
+use crate::swarm::{GroupKey, Node, NodeState, Service};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::{clean, cut};
+use crate::time::{Time, age};
+
+/// The time that a handover covers unless told otherwise: a shift.
+const SHIFT: Duration = Duration::from_secs(12 * 3600);
+/// The most items of a section in Markdown, and the most characters of one.
+const ITEMS: usize = 20;
+const LENGTH: usize = 400;
+
+/// The time that a handover covers.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    since: Time,
+    now: Time,
+    /// The offset of the clock, in seconds east of UTC.
+    offset: i32,
+}
+
+impl Period {
+    pub fn until(now: Time, since: Option<Time>, offset: i32) -> Self {
+        let shift = i64::try_from(SHIFT.as_millis()).unwrap_or(0);
+        Self { since: since.unwrap_or(Time(now.0.saturating_sub(shift))), now, offset }
+    }
+
+    /// Formats a time, with its date unless that is today's.
+    fn clock(self, at: Time) -> String {
+        let (date, clock) = (at.date(self.offset), at.clock(self.offset));
+        if date == self.now.date(self.offset) { clock[..5].to_owned() } else { format!("{date} {}", &clock[..5]) }
+    }
+}
+
+/// A handover. Each item is a sentence of plain text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Handover {
+    pub cluster: String,
+    pub since: Time,
+    pub until: Time,
+    pub wrong: Vec<String>,
+    /// What changed or happened, the oldest first.
+    pub changed: Vec<String>,
+    /// The weight of each item of `changed`.
+    #[serde(skip)]
+    weights: Vec<Weight>,
+    pub rolled_back: Vec<String>,
+    /// What is held, drained or not yet permanent.
+    pub open: Vec<String>,
+    pub unwatched: Vec<String>,
+    /// The last lines of services by name, if they were asked for.
+    pub logs: BTreeMap<String, Vec<String>>,
+}
+
+/// The order in which items are left out when too much has happened.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Weight {
+    /// A service or a registry was in trouble.
+    Trouble,
+    /// A node or a service changed without pinnace.
+    Event,
+    /// It has an operator and a reason.
+    Change,
+}
+
+impl Weight {
+    fn of(entry: &TimelineEntry<'_>) -> Self {
+        match entry {
+            TimelineEntry::Change(_) => Self::Change,
+            TimelineEntry::Event(event) if !event.is_incident() => Self::Event,
+            _ => Self::Trouble,
+        }
+    }
+}
+
+/// A group, or a part of it; `None` for the whole cluster.
+type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
+
+fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
+    let is_meant = move |service: &&Service| {
+        only.is_none_or(|(group, scope)| GroupKey::of(service) == *group && scope.holds(service))
+    };
+    world.services.values().filter(is_meant)
+}
+
+/// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
+pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
+    let is_recent = |entry: &&ChangeEntry| TimelineEntry::Change(entry).at() >= Some(period.since);
+    world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
+}
+
+/// Lists the services that need attention, the worst first.
+pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+    let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
+    all.sort_by_key(|service| (world.state(&service.id), &service.name));
+    all
+}
+
+impl Handover {
+    pub fn new(cluster: &str, world: &World, only: Only<'_>, period: Period) -> Self {
+        let subject = match only {
+            None => cluster.to_owned(),
+            Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
+            Some((group, Scope::Member(name))) => format!("{name} of {} in {cluster}", group.name),
+            Some((group, _)) => format!("{} in {cluster}", group.name),
+        };
+        let mut all = Self {
+            cluster: clean(&subject),
+            since: period.since,
+            until: period.now,
+            wrong: wrong(world, only, period),
+            changed: Vec::new(),
+            weights: Vec::new(),
+            rolled_back: Vec::new(),
+            open: open(world, only, period),
+            unwatched: Vec::new(),
+            logs: BTreeMap::new(),
+        };
+        let mut entries = incident_timeline(world, only);
+        entries.retain(|entry| entry.until() >= Some(period.since));
+        // Each service of a deploy gets its line: a reader cannot unfold anything.
+        let unfolded = episodes(&entries).into_iter().flat_map(|episode| match episode.entry {
+            TimelineEntry::Event(event) if event.service().is_some() => episode
+                .parts
+                .into_iter()
+                .chain([episode.entry])
+                .map(|entry| Episode { entry, parts: Vec::new() })
+                .collect(),
+            _ => vec![episode],
+        });
+        for episode in unfolded.collect::<Vec<_>>().iter().rev() {
+            match episode.entry {
+                TimelineEntry::Gap(gap) => {
+                    let from = gap.from.unwrap_or(period.since).max(period.since);
+                    all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
+                }
+                entry => {
+                    all.changed.push(happened(episode, period));
+                    all.weights.push(Weight::of(&entry));
+                    let line = all.changed.last().filter(|_| went_back(&entry));
+                    all.rolled_back.extend(line.map(|line| format!("{line}{}", steps_back(&entry))));
+                }
+            }
+        }
+        all
+    }
+
+    /// Returns the items of `changed` that have room, in their order: the heaviest, and of equal ones the newest.
+    fn weightiest(&self) -> Vec<String> {
+        let mut ranked: Vec<(Weight, usize)> = self.weights.iter().copied().zip(0..).collect();
+        ranked.sort_unstable();
+        let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
+        kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
+    }
+
+    /// Writes it as Markdown; `offset` is that of the clock.
+    pub fn markdown(&self, offset: i32) -> String {
+        let time = |at: Time| format!("{} {}", at.date(offset), &at.clock(offset)[..5]);
+        let zone = match offset / 60 {
+            0 => String::new(),
+            minutes => {
+                format!("{}{:02}:{:02}", if minutes < 0 { '-' } else { '+' }, minutes.abs() / 60, minutes.abs() % 60)
+            }
+        };
+        let mut text =
+            format!("# Handover: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
+        let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
+        let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
+        let sections = [
+            ("Wrong now", &self.wrong, first(&self.wrong), "Nothing."),
+            ("What happened", &self.changed, self.weightiest(), "Nothing that is known."),
+            ("Rolled back", &self.rolled_back, newest(&self.rolled_back), ""),
+            ("Still open", &self.open, first(&self.open), ""),
+            ("Not watched from this machine", &self.unwatched, newest(&self.unwatched), ""),
+        ];
+        for (title, items, shown, none) in sections {
+            if items.is_empty() && none.is_empty() {
+                continue;
+            }
+            let _ = writeln!(text, "\n## {title}\n");
+            let more = items.len() - shown.len();
+            for item in shown {
+                let _ = writeln!(text, "- {}", plain(&cut(item, LENGTH)));
+            }
+            let _ = match more {
+                _ if items.is_empty() => writeln!(text, "{none}"),
+                0 => Ok(()),
+                _ => writeln!(text, "- and {more} more; `pinnace report --json` has all"),
+            };
+        }
+        for (service, lines) in &self.logs {
+            let _ = writeln!(text, "\n## Log of {}\n", plain(service));
+            text.extend(lines.iter().map(|line| format!("    {}\n", cut(line.clone(), LENGTH))));
+        }
+        text
+    }
+}
+
+/// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
+fn plain(text: &str) -> String {
+    let word = |word: &str| {
+        let has_markup =
+            word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']) || word.contains("://");
+        let is_edge = |at: usize| !word[..at].ends_with(char::is_alphanumeric);
+        let has_sign = word.match_indices(['_', '@', '#']).any(|(at, _)| is_edge(at));
+        if has_markup || has_sign { format!("`{}`", word.replace('`', "'")) } else { word.to_owned() }
+    };
+    clean(text).split(' ').map(word).collect::<Vec<_>>().join(" ")
+}
+
+fn nodes(world: &World) -> Vec<&Node> {
+    let mut nodes: Vec<&Node> = world.nodes.values().filter(|node| !node.takes_tasks()).collect();
+    nodes.sort_by_key(|node| &node.hostname);
+    nodes
+}
+
+fn conditions(world: &World, node: &Node, now: Time) -> String {
+    let all: Vec<String> = node_conditions(world, node).iter().map(|condition| condition.describe(now)).collect();
+    format!("node {}: {}", node.hostname, all.join("; "))
+}
+
+fn wrong(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    if let ConnectionState::Lost { why, .. } = &world.link {
+        all.push(format!("the cluster does not answer, so all of this may be old: {why}"));
+    }
+    if !world.knows_journal() {
+        all.push("the journal is not read: the changes of pinnace are missing here".to_owned());
+    }
+    all.extend(world.degradation().map(|limit| limit.describe(period.offset)));
+    let lost = nodes(world).into_iter().filter(|node| node.state != NodeState::Ready);
+    all.extend(lost.map(|node| conditions(world, node, period.now)));
+    for service in troubled(world, only) {
+        let Some(health) = world.health(&service.id) else { continue };
+        let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
+        let why = health.error.as_ref().map(|error| error.text.clone()).or_else(|| health.waits.clone());
+        let why = why.or_else(|| world.membership(service)?.trouble).map(|why| format!(": {why}")).unwrap_or_default();
+        let (state, running, desired) = (health.state.label(), health.running, health.desired);
+        all.push(format!("{}: {state}{since}, {running}/{desired} tasks run{why}", service.name));
+    }
+    for service in services(world, only) {
+        let back = returned::of(world, &GroupKey::of(service), service);
+        all.extend(
+            back.map(|back| format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at))))),
+        );
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+    let mut all = Vec::new();
+    for entry in world.unfinished() {
+        let (labels, id) = (&entry.slot.labels, &entry.slot.change);
+        if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
+            let (state, by) = (entry.outcome(), operator_name(&labels.by));
+            all.push(format!("a change of {} by {by} is {state}: {} (pinnace resume {id})", labels.group, labels.sum));
+        }
+    }
+    let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
+    all.extend(idle.map(|node| conditions(world, node, period.now)));
+    for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|(only, _)| only == *group)) {
+        let temporary = export::temporary(group, world).into_iter();
+        let meant = temporary.filter(|(service, _)| only.is_none_or(|(_, scope)| scope.holds(service)));
+        all.extend(meant.map(|(service, what)| format!("{}: {what}", service.name)));
+    }
+    all.iter().map(|item| clean(item)).collect()
+}
+
+/// Returns whether an entry is a rollback, or a change of which something was rolled back.
+fn went_back(entry: &TimelineEntry<'_>) -> bool {
+    match entry {
+        TimelineEntry::Change(change) => {
+            let labels = &change.slot.labels;
+            let is_rollback =
+                change.record.as_ref().map_or(labels.sum.starts_with("rollback"), |it| it.plan.is_rollback());
+            is_rollback
+                || labels.state == ChangeState::RolledBackByUser
+                || labels.units.contains(&StepState::RolledBack)
+        }
+        TimelineEntry::Event(event) => matches!(event.what, ExternalEventKind::EngineRolledBack { .. }),
+        TimelineEntry::Gap(_) => false,
+    }
+}
+
+/// Names what a change took back itself: it may not have reached the rest.
+fn steps_back(entry: &TimelineEntry<'_>) -> String {
+    let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
+        return String::new();
+    };
+    let steps = record.plan.steps.iter().zip(&change.slot.labels.units);
+    let back: Vec<&str> =
+        steps.filter(|(_, state)| **state == StepState::RolledBack).map(|(step, _)| step.name.as_str()).collect();
+    if back.is_empty() { String::new() } else { clean(&format!("; went back: {}", join_names(&back, ITEMS))) }
+}
+
+fn happened(episode: &Episode<'_>, period: Period) -> String {
+    let entry = &episode.entry;
+    let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
+    let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
+    let by = match by.strip_prefix("maybe ") {
+        _ if by.is_empty() => String::new(),
+        Some(guess) => format!(", maybe by {guess}"),
+        None => format!(", by {by}"),
+    };
+    let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
+    let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
+    let what = entry.describe_beside_group(period.offset) + &episode.summary();
+    clean(&format!("{when}{} ({}) {what}{by}{why}", entry.group_name(), entry.outcome()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_from_outside_is_no_markup() {
+        assert_eq!(plain("shop_web 1.2@ab12 is pending"), "shop_web 1.2@ab12 is pending");
+        let hostile = "@all [x](http://y) <img> _a_ ``` “#1” a\nb";
+        assert!(
+            plain(hostile).starts_with("`@all` `[x](http://y)` `<img>` `_a_` `'''` `“#1”` a")
+                && !plain(hostile).contains('\n')
+        );
+    }
+}

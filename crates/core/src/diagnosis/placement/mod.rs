@@ -1,0 +1,644 @@
+//! The diagnosis of a service's placement: each node against each condition of the scheduler, the engine's reasons for
+//! pending tasks, and what would help.
+//!
+//! The engine counts a node by the first filter that refuses it, and says neither which node nor by how much. Both follow
+//! from its nodes, services and tasks. What does not follow from them is not known, and is never called a fit.
+
+mod conditions;
+mod remedies;
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::world::World;
+use crate::swarm::{
+    HealthState, Node, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceMode, Shortage, Task,
+    TaskState,
+};
+use crate::text::name_list::{counted, plural};
+use crate::text::sanitize::quoted;
+
+pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
+pub use remedies::{PlacementRemedy, RemedyAction};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlacementDiagnosis {
+    /// The reasons of its pending tasks, the most frequent first; empty if none is pending.
+    pub pending: Vec<PendingReason>,
+    /// Set for a global service that no node may run, so that it has not even a pending task.
+    pub has_no_node: bool,
+    /// The conditions that a node has to meet, in the order of the scheduler's filters.
+    pub conditions: Vec<PlacementCondition>,
+    /// All nodes, those nearest to fitting first.
+    pub nodes: Vec<NodeSuitability>,
+    /// What is not known, or may be out of date, one sentence each.
+    pub notes: Vec<String>,
+    /// What would help a pending task, the most likely first.
+    pub remedies: Vec<PlacementRemedy>,
+}
+
+/// The reason why tasks are pending, in the engine's words and as computed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PendingReason {
+    pub tasks: u64,
+    /// The engine's sentence; empty until it gives one.
+    pub engine: String,
+    /// The same sentence as it follows from the nodes known here; empty if no reason is known.
+    pub computed: String,
+}
+
+impl PendingReason {
+    /// Returns the engine's reason; it gives none for a task that waits for an address.
+    pub fn describe(&self) -> &str {
+        match self.engine.as_str() {
+            "" if self.computed == REASON => REASON,
+            "" => "no reason given yet",
+            engine => engine,
+        }
+    }
+
+    /// Returns whether the engine gives another reason than the computed one.
+    pub fn is_contradicted(&self) -> bool {
+        !self.engine.is_empty() && split(&self.engine) != split(&self.computed)
+    }
+}
+
+/// A node, judged for one more task.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeSuitability {
+    pub id: NodeId,
+    /// The host name, with the start of the id if several nodes share it.
+    pub name: String,
+    pub verdict: NodeVerdict,
+    /// The result for each condition, in their order.
+    pub checks: Vec<NodeConditionCheck>,
+    /// The place of the condition by which the engine counts the node: the first that it does not meet.
+    pub counted_by: Option<usize>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum NodeVerdict {
+    /// The node meets all conditions.
+    Fits,
+    /// No known condition refuses the node, but not all of them are known.
+    Unknown,
+    /// At least one condition refuses the node.
+    Refused,
+    /// A global service has no task here, and waits for none: the engine makes none for such a node.
+    NoTask,
+    /// The task of a global service runs here already.
+    HasTask,
+}
+
+impl NodeVerdict {
+    /// Returns the word that JSON and screens use.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Fits => "fits",
+            Self::Unknown => "unknown",
+            Self::Refused => "refused",
+            Self::NoTask => "no-task",
+            Self::HasTask => "has-task",
+        }
+    }
+}
+
+/// A node with everything that refuses it, in the order of the filters.
+struct JudgedNode<'a> {
+    node: &'a Node,
+    name: String,
+    refusals: Vec<Refusal>,
+    verdict: NodeVerdict,
+}
+
+impl JudgedNode<'_> {
+    /// Iterates over the resources that the node has too little of.
+    fn shortages(&self) -> impl Iterator<Item = &Shortage> {
+        self.refusals.iter().flat_map(|refusal| match refusal {
+            Refusal::Resources(short) => short.as_slice(),
+            _ => &[],
+        })
+    }
+}
+
+/// The swarm as the scheduler sees it for one service.
+struct PlacementInput<'a> {
+    world: &'a World,
+    service: &'a Service,
+    loads: NodeLoads<'a>,
+    /// The tasks that wait for the scheduler.
+    waiting: Vec<&'a Task>,
+}
+
+/// Returns whether a service waits for a place to run, by its id: a task of it does, or it is global and no node may run it.
+pub fn waits_for_placement(world: &World, service: &ServiceId) -> bool {
+    waiting_tasks(world, service).next().is_some() || has_no_node(world, service)
+}
+
+/// Iterates over the tasks of a service that wait for their addresses or for a node.
+fn waiting_tasks<'a>(world: &'a World, service: &ServiceId) -> impl Iterator<Item = &'a Task> {
+    let waits = |task: &&Task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete;
+    world.tasks(service).iter().filter(waits)
+}
+
+fn has_no_node(world: &World, id: &ServiceId) -> bool {
+    let Some((service, health)) = world.services.get(id).zip(world.health(id)) else { return false };
+    let is_down = health.running == 0 && matches!(health.state, HealthState::Pending | HealthState::NodeDown);
+    is_down && is_global(service) && !world.candidates(service).into_iter().any(Node::takes_tasks)
+}
+
+fn is_global(service: &Service) -> bool {
+    matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
+}
+
+/// Judges all nodes for one more task of a service, and explains its pending tasks.
+pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
+    let loads = NodeLoads::with_stopping(world.services.values().map(|other| (other, world.tasks(&other.id))));
+    let lacks_address = |task: &&Task| task.state == TaskState::New && service.needs_addresses();
+    let (new, waiting): (Vec<&Task>, Vec<&Task>) = waiting_tasks(world, &service.id).partition(lacks_address);
+    let input = PlacementInput { world, service, loads, waiting };
+    let (waiting, has_no_node) = (&input.waiting, has_no_node(world, &service.id));
+    let unread = input.unread_services();
+    let is_explained = new.is_empty() && waiting.iter().all(|task| task.error.is_empty());
+    let is_certain = unread == 0 && service.needs.cluster_volumes.is_empty() && is_explained;
+    let names = NodeNames::new(world.nodes.values());
+    let mut judged: Vec<_> = world.nodes.values().map(|node| input.judge(node, names.of(node), is_certain)).collect();
+    judged.sort_by_cached_key(|judged| input.distance(judged));
+    let conditions = conditions::of(service, &judged);
+    let mut pending = PlacementInput::reasons(waiting, &judged);
+    let mut remedies =
+        if pending.is_empty() && !has_no_node { Vec::new() } else { remedies::find(&input, &judged, has_no_node) };
+    let mut notes = input.notes(&pending, &judged, unread);
+    if !new.is_empty() {
+        let computed = REASON.to_owned();
+        pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed });
+        pending.sort_by_key(|reason| Reverse(reason.tasks));
+        notes.insert(0, NOTE.to_owned());
+        remedies.insert(0, remedy(world, service));
+    }
+    let nodes = judged.into_iter().map(|judged| input.suitability(&judged, &conditions)).collect();
+    PlacementDiagnosis { pending, has_no_node, conditions, nodes, notes, remedies }
+}
+
+impl PlacementInput<'_> {
+    /// Counts the services whose running tasks were not read yet, if they could matter.
+    fn unread_services(&self) -> usize {
+        let needs = &self.service.needs;
+        if needs.reserved.is_empty() && needs.ports.is_empty() {
+            return 0;
+        }
+        let is_unread = |other: &&Service| other.running > Some(0) && self.world.tasks(&other.id).is_empty();
+        self.world.services.values().filter(is_unread).count()
+    }
+
+    fn judge<'n>(&self, node: &'n Node, name: String, is_certain: bool) -> JudgedNode<'n> {
+        let is_here = |task: &Task| task.node.as_ref() == Some(&node.id);
+        let lives = |task: &Task| {
+            task.desired <= TaskState::Complete && task.state > TaskState::Pending && !task.state.is_over()
+        };
+        // With start-first, a new task may wait beside the old one.
+        let waits_here = self.waiting.iter().any(|task| is_here(task));
+        let has_task = is_global(self.service)
+            && !waits_here
+            && self.world.tasks(&self.service.id).iter().any(|task| is_here(task) && lives(task));
+        let own = if has_task { OwnTasks::Leave } else { OwnTasks::Stay };
+        let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.places, own).collect();
+        // The orchestrator of global services makes no task for such a node, so none can be pending.
+        let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
+        let verdict = if has_task {
+            NodeVerdict::HasTask
+        } else if is_global(self.service) && !waits_here && refusals.iter().any(excludes) {
+            NodeVerdict::NoTask
+        } else if !refusals.is_empty() {
+            NodeVerdict::Refused
+        } else if is_certain {
+            NodeVerdict::Fits
+        } else {
+            NodeVerdict::Unknown
+        };
+        JudgedNode { node, name, refusals, verdict }
+    }
+
+    /// Returns the sort key of a node: the fewer conditions refuse it, and the less it is short of, the nearer it is.
+    fn distance(&self, judged: &JudgedNode<'_>) -> (NodeVerdict, usize, bool, u64, String) {
+        let needed = &self.service.needs.reserved;
+        let thousandths = |short: &Shortage| short.by.saturating_mul(1000) / needed.of(&short.kind).max(1);
+        let short = judged.shortages().map(thousandths).max().unwrap_or(0);
+        let several = judged.shortages().count().saturating_sub(1);
+        let is_down = judged.node.state != NodeState::Ready;
+        (judged.verdict, judged.refusals.len() + several, is_down, short, judged.name.clone())
+    }
+
+    /// Groups the pending tasks by the engine's reason, each with the computed one.
+    fn reasons(waiting: &[&Task], judged: &[JudgedNode<'_>]) -> Vec<PendingReason> {
+        let mut reasons: Vec<PendingReason> = Vec::new();
+        for task in waiting {
+            // The task of a global service has its node from the start.
+            let own = task.node.as_ref().and_then(|id| judged.iter().find(|judged| judged.node.id == *id));
+            let computed = match own {
+                Some(judged) => judged.refusals.first().map(|first| part(first, 1)).unwrap_or_default(),
+                None => of_all(judged.iter().map(|judged| judged.refusals.first())),
+            };
+            let same = |known: &&mut PendingReason| known.engine == task.error && known.computed == computed;
+            match reasons.iter_mut().find(same) {
+                Some(known) => known.tasks += 1,
+                None => reasons.push(PendingReason { tasks: 1, engine: task.error.to_string(), computed }),
+            }
+        }
+        reasons.sort_by_key(|reason| Reverse(reason.tasks));
+        reasons
+    }
+
+    fn notes(&self, pending: &[PendingReason], judged: &[JudgedNode<'_>], unread: usize) -> Vec<String> {
+        let mut notes = Vec::new();
+        let volumes = &self.service.needs.cluster_volumes;
+        if !volumes.is_empty() {
+            let (noun, names) = (plural(volumes.len(), "cluster volume"), volumes.join(", "));
+            notes.push(format!("it mounts the {noun} {names}: which nodes can mount it is not known here"));
+        }
+        if unread > 0 {
+            let services = counted(unread, "service");
+            notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));
+        }
+        if pending.iter().any(|reason| reason.engine.is_empty()) {
+            notes.push("the engine has not given a reason yet".to_owned());
+        }
+        let by_volumes = |reason: &PendingReason| !volumes.is_empty() && reason.engine.contains("CSI volume");
+        if pending.iter().any(|reason| reason.is_contradicted() && !by_volumes(reason)) {
+            notes.push(
+                "the engine's reason differs from this table: the table may be older, or lack a condition that only the \
+                 engine knows"
+                    .to_owned(),
+            );
+        }
+        if judged.iter().any(|judged| judged.verdict == NodeVerdict::NoTask) {
+            notes.push(
+                "a global service gets no task on a node that is not active, or that its constraints exclude"
+                    .to_owned(),
+            );
+        }
+        notes
+    }
+
+    fn suitability(&self, judged: &JudgedNode<'_>, conditions: &[PlacementCondition]) -> NodeSuitability {
+        let checks: Vec<_> = conditions.iter().map(|condition| condition.check(self, judged)).collect();
+        NodeSuitability {
+            id: judged.node.id.clone(),
+            name: judged.name.clone(),
+            verdict: judged.verdict,
+            counted_by: checks.iter().position(|check| check.state == ConditionState::Refused),
+            checks,
+        }
+    }
+}
+
+// Tasks that stay `new`: a task gets an address in each of its networks before the scheduler sees it.
+
+const REASON: &str = "no network address yet";
+
+const NOTE: &str = "a task stays in state New until it has an address in each of its networks, whatever room the \
+                               nodes have; only the leader's log says why it gets none";
+
+/// Proposes more addresses in the networks of a service.
+fn remedy(world: &World, service: &Service) -> PlacementRemedy {
+    let own = service.names.networks.iter().map(|id| world.network_name(id).flatten().unwrap_or(id));
+    let mut networks: Vec<String> = own.map(str::to_owned).collect();
+    let command = match networks.as_slice() {
+        [one] if !service.uses_ingress() => {
+            format!(
+                "docker service update --network-rm {} --network-add NETWORK {}",
+                quoted(one),
+                quoted(&service.name)
+            )
+        }
+        _ => String::new(),
+    };
+    networks.extend(service.uses_ingress().then(|| "ingress".to_owned()));
+    let text = format!(
+        "network {} likely has no free address: run fewer tasks in it, or move the service to one with a larger subnet",
+        networks.join(" or ")
+    );
+    PlacementRemedy { action: RemedyAction::Other, text, command }
+}
+
+// The engine's sentences about tasks that no node fits. The words are those of swarmkit's `scheduler` package: each filter
+// counts the nodes that it is the first to refuse.
+
+/// Returns the engine's words for a number of nodes that are refused for the same reason.
+fn part(refusal: &Refusal, count: usize) -> String {
+    let nodes = counted(count, "node");
+    match refusal {
+        Refusal::Unavailable => format!("{nodes} not available for new tasks"),
+        Refusal::Resources(_) => format!("insufficient resources on {nodes}"),
+        Refusal::Plugin(_) => format!("missing plugin on {nodes}"),
+        Refusal::Constraint(_) => format!("scheduling constraints not satisfied on {nodes}"),
+        Refusal::Platform => format!("unsupported platform on {nodes}"),
+        Refusal::HostModePort(_) => format!("host-mode port already in use on {nodes}"),
+        Refusal::MaxPerNode(_) => "max replicas per node limit exceed".to_owned(),
+    }
+}
+
+/// Returns the engine's sentence for a swarm whose nodes are first refused for these reasons; empty if one is not
+/// refused.
+fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
+    let mut counts: Vec<(&Refusal, usize)> = Vec::new();
+    for refusal in first {
+        let Some(refusal) = refusal else { return String::new() };
+        match counts.iter_mut().find(|(known, _)| discriminant(*known) == discriminant(refusal)) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((refusal, 1)),
+        }
+    }
+    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let parts: Vec<String> = counts.into_iter().map(|(refusal, count)| part(refusal, count)).collect();
+    format!("no suitable node ({})", parts.join("; "))
+}
+
+/// Takes a sentence apart to compare it: the engine leaves the order of parts with equal counts open.
+fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
+    let inner = sentence.strip_prefix("no suitable node (").and_then(|rest| rest.strip_suffix(')'));
+    (inner.is_some(), inner.unwrap_or(sentence).split("; ").collect())
+}
+
+#[cfg(test)]
+mod tests {
+    // Table tests of the diagnosis: every condition, every pair of them, and what helps.
+
+    use std::collections::BTreeMap;
+
+    use serde_json::json;
+
+    use super::*;
+    use crate::sample;
+    use crate::swarm::world::Observation;
+    use crate::swarm::{
+        Availability, HostModePort, NodeState, PlacementRules, Resources, Role, SpecField, UpdateStatus,
+    };
+
+    const GIB: u64 = 1 << 30;
+
+    /// A swarm of one node and two services, of which `web` has a pending task.
+    struct Setup {
+        node: Node,
+        web: Service,
+        other: Service,
+        tasks: Vec<Task>,
+    }
+
+    impl Setup {
+        fn new() -> Self {
+            let mut node = sample::node("a");
+            node.offer.resources =
+                Some(Resources { nano_cpus: 2_000_000_000, memory: 4 * GIB, ..Resources::default() });
+            node.offer.plugins = Some([("Log".to_owned(), "json-file".to_owned())].into());
+            let web = sample::service("web", "r/web:2");
+            let other = sample::service("proxy", "r/proxy:1");
+            let tasks = vec![Task { node: None, ..sample::task("waits", &web, "a", TaskState::Pending, 5) }];
+            Self { node, web, other, tasks }
+        }
+
+        fn diagnose(&self, engine: &str) -> PlacementDiagnosis {
+            let mut world = World::default();
+            world.apply(Observation::Nodes(vec![self.node.clone()]), sample::NOW);
+            world.apply(Observation::Slots(Vec::new()), sample::NOW);
+            world.apply(Observation::Services(vec![self.web.clone(), self.other.clone()]), sample::NOW);
+            for service in [&self.web, &self.other] {
+                let mine = self.tasks.iter().filter(|task| task.service == service.id).cloned();
+                let tasks = mine.map(|task| Task {
+                    error: if task.state == TaskState::Pending { engine.into() } else { "".into() },
+                    ..task
+                });
+                world.apply(Observation::Tasks { service: service.id.clone(), tasks: tasks.collect() }, sample::NOW);
+            }
+            diagnose(&world, &self.web)
+        }
+    }
+
+    /// A condition that the node does not meet: its heading, what the node has, the engine's words, the setup.
+    type Case = (&'static str, &'static str, &'static str, fn(&mut Setup));
+
+    const CASES: [Case; 9] = [
+        ("active", "drained", "1 node not available for new tasks", |setup| {
+            setup.node.availability = Availability::Drain;
+        }),
+        ("3 CPUs", "1 short", "insufficient resources on 1 node", |setup| {
+            setup.web.needs.reserved.nano_cpus = 3_000_000_000;
+        }),
+        ("5.5 GiB memory", "1.5 GiB short", "insufficient resources on 1 node", |setup| {
+            setup.web.needs.reserved.memory = 11 * GIB / 2;
+        }),
+        ("1 gpu", "1 short", "insufficient resources on 1 node", |setup| {
+            setup.web.needs.reserved.generic = BTreeMap::from([("gpu".to_owned(), 1)]);
+        }),
+        ("log plugin gelf", "missing", "missing plugin on 1 node", |setup| {
+            setup.web.needs.plugins = vec![("Log".into(), "gelf".into())];
+        }),
+        ("disk==ssd", "not set", "scheduling constraints not satisfied on 1 node", |setup| {
+            setup.web.constraints = vec!["node.role==manager".into(), "node.labels.disk==ssd".into()];
+        }),
+        ("linux/arm64", "linux/amd64", "unsupported platform on 1 node", |setup| {
+            setup.web.places = arm(&setup.web.places);
+        }),
+        ("port 80/tcp", "used by proxy", "host-mode port already in use on 1 node", |setup| {
+            let ports = vec![HostModePort { number: 80, protocol: "tcp".into() }];
+            (setup.web.needs.ports, setup.other.needs.ports) = (ports.clone(), ports);
+            setup.tasks.push(sample::task("proxy", &setup.other, "a", TaskState::Running, 60));
+        }),
+        ("max 1 per node", "has 1", "max replicas per node limit exceed", |setup| {
+            setup.web.needs.max_per_node = 1;
+            setup.tasks.push(Task { slot: Some(2), ..sample::task("web", &setup.web, "a", TaskState::Running, 60) });
+        }),
+    ];
+
+    fn arm(places: &crate::swarm::EditableFields) -> crate::swarm::EditableFields {
+        let value = Some(json!([{ "Architecture": "arm64", "OS": "linux" }]));
+        crate::swarm::EditableFields { platforms: SpecField { value, ..places.platforms.clone() }, ..places.clone() }
+    }
+
+    /// Returns heading and detail of each condition that the only node does not meet.
+    fn refused(found: &PlacementDiagnosis) -> Vec<(String, String)> {
+        let checks = found.conditions.iter().zip(&found.nodes[0].checks);
+        let refused = checks.filter(|(_, check)| check.state == ConditionState::Refused);
+        refused.map(|(condition, check)| (condition.to_string(), check.detail.clone())).collect()
+    }
+
+    #[test]
+    fn every_condition_and_every_pair_of_them() {
+        for (at, (heading, detail, says, set)) in CASES.iter().enumerate() {
+            let engine = format!("no suitable node ({says})");
+            let mut setup = Setup::new();
+            set(&mut setup);
+            let found = setup.diagnose(&engine);
+            assert_eq!(refused(&found), [((*heading).to_owned(), (*detail).to_owned())]);
+            assert_eq!(
+                (found.pending[0].computed.as_str(), found.pending[0].is_contradicted()),
+                (engine.as_str(), false)
+            );
+            assert!(!found.remedies.is_empty(), "{heading}");
+            for (other, other_detail, _, also) in &CASES[at + 1..] {
+                let mut setup = Setup::new();
+                set(&mut setup);
+                also(&mut setup);
+                let found = setup.diagnose(&engine);
+                let both =
+                    [(heading, detail), (other, other_detail)].map(|(one, two)| ((*one).to_owned(), (*two).to_owned()));
+                assert_eq!(refused(&found), both);
+                assert_eq!(found.pending[0].computed, engine, "the engine counts by the first: {heading}, {other}");
+                let first = found.nodes[0].counted_by.map(|at| found.conditions[at].to_string());
+                assert_eq!(first.as_deref(), Some(*heading));
+            }
+        }
+    }
+
+    #[test]
+    fn nothing_is_called_a_fit_that_is_not_known_to_be_one() {
+        let verdict = |setup: &Setup, engine: &str| {
+            let found = setup.diagnose(engine);
+            (found.nodes[0].verdict, found.notes.join(" "))
+        };
+        let mut setup = Setup::new();
+        let refused = "no suitable node (insufficient resources on 1 node)";
+        let (found, notes) = verdict(&setup, refused);
+        assert_eq!(found, NodeVerdict::Unknown);
+        assert!(notes.starts_with("the engine's reason differs from this table: the table may be older"), "{notes}");
+        setup.web.needs.cluster_volumes = vec!["pgdata".into()];
+        let (found, notes) = verdict(&setup, "no suitable node (cannot fulfill requested CSI volume mounts on 1 node)");
+        assert_eq!(found, NodeVerdict::Unknown);
+        assert_eq!(notes, "it mounts the cluster volume pgdata: which nodes can mount it is not known here");
+        setup.web.needs.cluster_volumes.clear();
+        setup.web.needs.reserved.memory = GIB;
+        // The engine counts a task of the other service, and nobody has read it yet.
+        let (found, notes) = verdict(&setup, "");
+        assert_eq!(found, NodeVerdict::Unknown);
+        assert!(notes.contains("the tasks of 1 service are still loading"), "{notes}");
+        setup.other.running = Some(0);
+        assert_eq!(verdict(&setup, ""), (NodeVerdict::Fits, "the engine has not given a reason yet".to_owned()));
+        setup.tasks.clear();
+        setup.web.running = Some(0);
+        assert_eq!(verdict(&setup, ""), (NodeVerdict::Fits, String::new()), "nothing is pending");
+    }
+
+    #[test]
+    fn a_task_that_is_stopping_still_takes_its_room() {
+        let mut setup = Setup::new();
+        setup.web.needs.reserved.memory = 2 * GIB;
+        let stopping = Task {
+            desired: TaskState::Shutdown,
+            reserved: Some(std::sync::Arc::new(Resources { memory: 3 * GIB, ..Resources::default() })),
+            ..sample::task("old", &setup.other, "a", TaskState::Running, 60)
+        };
+        setup.tasks.push(stopping);
+        let found = setup.diagnose("");
+        assert_eq!(refused(&found), [("2 GiB memory".to_owned(), "1 GiB short".to_owned())]);
+    }
+
+    #[test]
+    fn what_helps() {
+        let text = |set: &dyn Fn(&mut Setup)| {
+            let mut setup = Setup::new();
+            set(&mut setup);
+            let found = setup.diagnose("").remedies;
+            found.into_iter().map(|one| format!("{} | {}", one.text, one.command)).collect::<Vec<_>>().join("\n")
+        };
+        let case = |nth: usize| move |setup: &mut Setup| CASES[nth].3(setup);
+        let update = "docker service update";
+        for (set, helps) in [
+        (
+            &case(0) as &dyn Fn(&mut Setup),
+            "activate a: it is drained, and nothing else refuses the task there | docker node update --availability active a".to_owned(),
+        ),
+        (&|setup| setup.node.state = NodeState::Down, "bring a back: nothing else refuses the task there | ".into()),
+        (
+            &case(1),
+            format!("lower what the service reserves, which restarts its tasks: no node that it may use is large enough, even without other tasks | {update} --reserve-cpu CPUS web"),
+        ),
+        (
+            &|setup| {
+                setup.web.needs.reserved.memory = 7 * GIB / 2;
+                let mut task = sample::task("proxy", &setup.other, "a", TaskState::Running, 60);
+                task.reserved = Some(std::sync::Arc::new(Resources { memory: GIB, ..Resources::default() }));
+                setup.tasks.push(task);
+            },
+            format!("free 512 MiB of memory on a (proxy reserves 1 GiB of memory there), or lower what the service reserves, which restarts its tasks | {update} --reserve-memory SIZE web"),
+        ),
+        (&case(4), "install the log plugin gelf on a | ".into()),
+        (&case(5), "if a is meant for it, add the label disk=ssd | docker node update --label-add disk=ssd a".into()),
+        (
+            &|setup| setup.web.constraints = vec!["node.hostname==b".into()],
+            "no node satisfies node.hostname==b: correct it, or bring the node that it means back | ".into(),
+        ),
+        (
+            &|setup| setup.web.constraints = vec!["node.platform.arch==amd64".into()],
+            format!("write `node.platform.arch==x86_64` instead of `node.platform.arch==amd64`: the engine compares the text that a node reports | {update} --constraint-rm node.platform.arch==amd64 --constraint-add node.platform.arch==x86_64 web"),
+        ),
+        (&case(6), "pin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into()),
+        (
+            &|setup| {
+                setup.web.previous = Some(sample::places("r/web:1"));
+                // It ran for a day before the present image came.
+                let old = Service { places: sample::places("r/web:1"), ..setup.web.clone() };
+                let mut ran = sample::task("ran", &old, "a", TaskState::Shutdown, 60);
+                (ran.desired, ran.created) = (TaskState::Shutdown, Some(crate::time::Time(sample::NOW.0 - 86_400_000)));
+                setup.tasks.push(ran);
+                case(6)(setup);
+            },
+            "roll back to 1: it is built for the platform of a | pinnace rollback web\npin an image that is built for linux/amd64 (a) | pinnace plan service/web --pin IMAGE".into(),
+        ),
+        (
+            &|setup| {
+                setup.web.previous = Some(setup.web.places.clone());
+                setup.web.previous_placement = Some(Box::new(PlacementRules::default()));
+                setup.web.constraints = vec!["node.hostname==b".into()];
+            },
+            format!("undo the last update: it changed what the service needs, and before it nothing refused a | {update} --rollback web\nno node satisfies node.hostname==b: correct it, or bring the node that it means back | "),
+        ),
+        (&case(7), "free port 80/tcp on a: proxy uses it | ".into()),
+        (&case(8), format!("add a node, or raise its maximum of 1 task per node | {update} --replicas-max-per-node 2 web")),
+        (
+            &|setup| {
+                case(0)(setup);
+                case(4)(setup);
+            },
+            "a is the nearest: accepts no new tasks (drained); no log plugin `gelf` | ".into(),
+        ),
+    ] {
+        assert_eq!(text(set), helps);
+    }
+    }
+
+    #[test]
+    fn the_nearest_nodes_come_first_and_a_global_service_has_no_task_on_some() {
+        let mut setup = Setup::new();
+        setup.web.needs.reserved.memory = 5 * GIB;
+        let node = |name: &str, memory: u64, availability| {
+            let mut node = Node { availability, role: Role::Worker, ..sample::node(name) };
+            node.offer.resources = Some(Resources { memory, ..Resources::default() });
+            node
+        };
+        let nodes = vec![
+            node("a", GIB, Availability::Active),
+            node("b", 4 * GIB, Availability::Drain),
+            node("c", 4 * GIB, Availability::Active),
+            node("d", 8 * GIB, Availability::Drain),
+        ];
+        let mut world = World::default();
+        world.apply(Observation::Nodes(nodes), sample::NOW);
+        world.apply(Observation::Services(vec![setup.web.clone()]), sample::NOW);
+        let names = |world: &World, service: &Service| {
+            let nodes = diagnose(world, service).nodes.into_iter();
+            nodes.map(|node| format!("{} {}", node.name, node.verdict.label())).collect::<Vec<_>>()
+        };
+        assert_eq!(names(&world, &setup.web), ["d refused", "c refused", "a refused", "b refused"]);
+        let global = Service { mode: ServiceMode::Global, update: None::<UpdateStatus>, ..setup.web.clone() };
+        let waits = Task { slot: None, ..sample::task("t", &global, "c", TaskState::Pending, 5) };
+        let seen = Observation::Tasks { service: global.id.clone(), tasks: vec![waits] };
+        world.apply(Observation::Services(vec![global.clone()]), sample::NOW);
+        world.apply(seen, sample::NOW);
+        assert_eq!(names(&world, &global), ["c refused", "a refused", "d no-task", "b no-task"]);
+        let found = diagnose(&world, &global);
+        assert_eq!(found.pending[0].computed, "insufficient resources on 1 node");
+        assert!(found.notes.iter().any(|note| note.starts_with("a global service gets no task")));
+    }
+}

@@ -1,0 +1,463 @@
+//! What would help a task that no node fits.
+
+use std::mem::discriminant;
+
+use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
+use crate::history::{TargetSearch, node_conditions, way_back};
+use crate::image::registry::Facts;
+use crate::image::short;
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::swarm::{
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, Shortage, TaskState, impossible,
+    member_of, share_slot,
+};
+use crate::text::name_list::join_names;
+use crate::text::sanitize::{clean, quoted};
+
+/// The most nodes that are named for one remedy.
+const MOST: usize = 3;
+
+/// One way to help a pending task.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlacementRemedy {
+    /// What it does, for whoever can do more than print it.
+    pub action: RemedyAction,
+    /// The instruction, with the reason why it helps.
+    pub text: String,
+    /// The command that does it; empty if no single command does.
+    pub command: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RemedyAction {
+    /// A rollback of the service, as a plan.
+    Rollback,
+    /// A pin to another image, as a plan.
+    PinImage,
+    /// A node that becomes active again; holds its id.
+    ActivateNode(NodeId),
+    /// Anything else, for which pinnace has no plan.
+    Other,
+}
+
+impl RemedyAction {
+    /// Returns the word that JSON uses.
+    pub fn label(&self) -> &'static str {
+        match self {
+            Self::Rollback => "rollback",
+            Self::PinImage => "pin-image",
+            Self::ActivateNode(_) => "activate-node",
+            Self::Other => "other",
+        }
+    }
+}
+
+fn other(text: String, command: String) -> PlacementRemedy {
+    PlacementRemedy { action: RemedyAction::Other, text, command }
+}
+
+/// Finds what would help, the most likely first. A remedy for a node names everything that refuses that node.
+pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no_node: bool) -> Vec<PlacementRemedy> {
+    // The task of a global service is bound to its node, so no other node can help it.
+    let could_help = |judged: &&JudgedNode<'_>| match judged.verdict {
+        NodeVerdict::NoTask => has_no_node,
+        NodeVerdict::Refused => {
+            !is_global(input.service) || input.waiting.iter().any(|task| task.node.as_ref() == Some(&judged.node.id))
+        }
+        _ => false,
+    };
+    let search = RemedySearch { input, refused: judged.iter().filter(could_help).collect() };
+    let mut found = Vec::new();
+    found.extend(search.stop_first());
+    found.extend(search.rollback());
+    found.extend(search.last_update());
+    found.extend(search.active_nodes());
+    found.extend(search.other_image());
+    found.extend(search.constraints());
+    found.extend(search.resources());
+    found.extend(search.ports());
+    found.extend(search.maximum());
+    found.extend(search.plugins());
+    // A label for another node must not hide what keeps the task off the nodes that its constraints mean.
+    if let Some(nearest) = search.nearest().filter(|nearest| found.is_empty() || search.is_only_way(nearest)) {
+        found.push(search.obstacles(nearest));
+    }
+    found
+}
+
+struct RemedySearch<'a> {
+    input: &'a PlacementInput<'a>,
+    /// The nodes that refuse a task which could run there, the nearest first.
+    refused: Vec<&'a JudgedNode<'a>>,
+}
+
+impl<'a> RemedySearch<'a> {
+    fn service(&self) -> &'a Service {
+        self.input.service
+    }
+
+    /// Iterates over the refused nodes, the nearest first.
+    fn refused(&self) -> impl Iterator<Item = &'a JudgedNode<'a>> {
+        self.refused.iter().copied()
+    }
+
+    /// Iterates over the nodes that only refusals of one kind keep from fitting.
+    fn refused_only(&self, is_it: impl Fn(&Refusal) -> bool) -> impl Iterator<Item = &'a JudgedNode<'a>> {
+        self.refused().filter(move |judged| judged.refusals.iter().all(&is_it))
+    }
+
+    /// Returns whether a node has an old task that runs until a waiting one has started, as the order start-first has it.
+    fn has_old_task(&self, judged: &JudgedNode<'_>) -> bool {
+        let mut tasks = self.input.world.tasks(&self.service().id).iter();
+        tasks.any(|old| {
+            let runs = old.state == TaskState::Running && old.desired == TaskState::Running;
+            let is_replaced = self.input.waiting.iter().any(|new| share_slot(self.service(), old, new));
+            runs && is_replaced && old.node.as_ref() == Some(&judged.node.id)
+        })
+    }
+
+    /// Proposes the order stop-first if nothing but the service's own old task is in the way of the new one.
+    fn stop_first(&self) -> Option<PlacementRemedy> {
+        let service = self.service();
+        let fits = |judged: &&JudgedNode<'_>| {
+            let refusal = self.input.loads.refusal(judged.node, service, &service.places, OwnTasks::Leave);
+            refusal.is_none() && self.has_old_task(judged)
+        };
+        let held = self.refused().find(fits)?.refusals.iter().map(|refusal| match refusal {
+            Refusal::HostModePort(port) => format!("port {port}"),
+            Refusal::MaxPerNode(most) => format!("its place (max {most} per node)"),
+            _ => "the resources".to_owned(),
+        });
+        let (held, nodes) = (held.collect::<Vec<_>>().join(" and "), names(self.refused().filter(fits))?);
+        Some(other(
+            format!(
+                "switch the update order to stop-first: with start-first, the old task on {nodes} keeps {held} until the \
+                 new one runs. Each task is then down while it is replaced"
+            ),
+            // Without new tasks, the engine stops the old one and leaves the one that waits pending (seen on 28.5).
+            format!("docker service update --update-order stop-first --force {}", quoted(&service.name)),
+        ))
+    }
+
+    /// Returns whether one more node could take a task: a constraint to one host rules that out.
+    fn takes_new_nodes(&self) -> bool {
+        let names_host = |text: &String| {
+            let key = text.split_once("==").map(|(key, _)| key.trim().to_lowercase());
+            matches!(key.as_deref(), Some("node.id" | "node.hostname"))
+        };
+        !is_global(self.service()) && !self.service().constraints.iter().any(names_host)
+    }
+
+    /// Returns whether a node would have the resources for a task, were it empty.
+    fn is_large(&self, judged: &JudgedNode<'_>) -> bool {
+        let (needed, offered) = (&self.service().needs.reserved, judged.node.offer.resources.as_ref());
+        judged.shortages().all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
+    }
+
+    /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
+    fn rollback(&self) -> Option<PlacementRemedy> {
+        let service = self.service();
+        self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
+        let (world, facts) = (self.input.world, Facts::default());
+        let TargetSearch::Found(target) = way_back(world, &facts, &GroupKey::of(service), service) else {
+            return None;
+        };
+        let fits = |judged: &&JudgedNode<'_>| {
+            self.input.loads.refusal(judged.node, service, &target.places, OwnTasks::Stay).is_none()
+        };
+        let nodes = names(self.refused().filter(fits))?;
+        let image = clean(&short(&target.places.image));
+        Some(PlacementRemedy {
+            action: RemedyAction::Rollback,
+            text: format!("roll back to {image}: it is built for the platform of {nodes}"),
+            command: format!("pinnace rollback {}", quoted(&service.name)),
+        })
+    }
+
+    /// Proposes the engine's own rollback if the last update changed the placement, and nothing refused some node before.
+    /// A plan of pinnace does not restore constraints and reservations.
+    fn last_update(&self) -> Option<PlacementRemedy> {
+        let service = self.service();
+        let (rules, places) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
+        let before = Service { constraints: rules.constraints.clone(), needs: rules.needs.clone(), ..service.clone() };
+        let fits =
+            |judged: &&JudgedNode<'_>| self.input.loads.refusal(judged.node, &before, places, OwnTasks::Stay).is_none();
+        let nodes = names(self.refused().filter(fits))?;
+        let also = if places.image == service.image() {
+            String::new()
+        } else {
+            format!(" (this also restores its image, {})", clean(&short(&places.image)))
+        };
+        Some(other(
+            format!(
+                "undo the last update: it changed what the service needs, and before it nothing refused {nodes}{also}"
+            ),
+            format!("docker service update --rollback {}", quoted(&service.name)),
+        ))
+    }
+
+    fn other_image(&self) -> Option<PlacementRemedy> {
+        let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Platform).collect();
+        let mut platforms: Vec<String> = nodes.iter().map(|judged| judged.node.platform.to_string()).collect();
+        platforms.sort();
+        platforms.dedup();
+        let names = names(nodes.into_iter())?;
+        let service = self.service();
+        let group = GroupKey::of(service);
+        let member = if group.kind == GroupKind::Service { String::new() } else { format!("{}=", member_of(service)) };
+        Some(PlacementRemedy {
+            action: RemedyAction::PinImage,
+            text: format!("pin an image that is built for {} ({names})", platforms.join(", ")),
+            command: format!("pinnace plan {} --pin {}", quoted(&group.to_string()), quoted(&format!("{member}IMAGE"))),
+        })
+    }
+
+    /// Proposes the nodes that would fit if they took tasks; one that is down only if no other would.
+    fn active_nodes(&self) -> Vec<PlacementRemedy> {
+        let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Unavailable).collect();
+        let ready: Vec<_> = nodes.iter().filter(|judged| judged.node.state == NodeState::Ready).take(MOST).collect();
+        if ready.is_empty() {
+            let back = |names| format!("bring {names} back: nothing else refuses the task there");
+            return names(nodes.into_iter()).map(|names| other(back(names), String::new())).into_iter().collect();
+        }
+        let activate = |judged: &&JudgedNode<'_>| PlacementRemedy {
+            action: RemedyAction::ActivateNode(judged.node.id.clone()),
+            text: format!(
+                "activate {}: it is {}, and nothing else refuses the task there",
+                judged.name,
+                self.why(judged)
+            ),
+            command: format!("docker node update --availability active {}", node_argument(judged)),
+        };
+        ready.into_iter().map(activate).collect()
+    }
+
+    /// Describes why a node takes no tasks, as far as it is known: `drained 2h ago by ann: replace disk`.
+    fn why(&self, judged: &JudgedNode<'_>) -> String {
+        let condition = node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
+        let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
+        known.unwrap_or_else(|| judged.node.standing().to_owned())
+    }
+
+    fn constraints(&self) -> Vec<PlacementRemedy> {
+        let service = self.service();
+        let name = quoted(&service.name);
+        let impossible = impossible(service, &self.input.world.nodes);
+        let mut found: Vec<PlacementRemedy> = Vec::new();
+        for (constraint, spelling) in &impossible {
+            let Some(spelling) = spelling else { continue };
+            found.push(other(
+                format!(
+                    "write `{spelling}` instead of `{constraint}`: the engine compares the text that a node reports"
+                ),
+                format!(
+                    "docker service update --constraint-rm {} --constraint-add {} {name}",
+                    quoted(constraint),
+                    quoted(spelling)
+                ),
+            ));
+        }
+        if !found.is_empty() {
+            return found;
+        }
+        if let Some(judged) = self.refused_only(lacks_label).next() {
+            let labels = judged.refusals.iter().filter_map(|refusal| match refusal {
+                Refusal::Constraint(text) => label(text),
+                _ => None,
+            });
+            let labels: Vec<String> = labels.collect();
+            let options: Vec<_> = labels.iter().map(|label| format!("--label-add {}", quoted(label))).collect();
+            found.push(other(
+                format!("if {} is meant for it, add the label {}", judged.name, labels.join(", ")),
+                format!("docker node update {} {}", options.join(" "), node_argument(judged)),
+            ));
+            return found;
+        }
+        for (constraint, _) in &impossible {
+            found.push(other(
+                format!("no node satisfies {constraint}: correct it, or bring the node that it means back"),
+                String::new(),
+            ));
+        }
+        if found.is_empty() && self.input.world.candidates(service).is_empty() {
+            let all = service.constraints.join(" and ");
+            found.push(other(format!("no node satisfies {all} at once: correct or remove one"), String::new()));
+        }
+        found
+    }
+
+    /// Proposes the node with the smallest shortage, and names who reserves most of what is short there. If no node is
+    /// large enough, nothing can be freed.
+    fn resources(&self) -> Option<PlacementRemedy> {
+        let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
+        let large = only().find(|judged| self.is_large(judged));
+        let judged = large.or_else(|| only().next())?;
+        let short: Vec<&Shortage> = judged.shortages().collect();
+        let kind = &short.first()?.kind;
+        let reserved = self.input.loads.reserved_by(judged.node).map(|(id, reserved)| (reserved.of(kind), id));
+        let most = reserved.filter(|(amount, _)| *amount > 0).max();
+        let by = most.and_then(|(amount, id)| {
+            let name = &self.input.world.services.get(id)?.name;
+            Some(format!(" ({name} reserves {} there)", kind.describe(amount)))
+        });
+        let amounts: Vec<_> = short.iter().map(|short| short.kind.describe(short.by)).collect();
+        let option = |short: &&Shortage| match short.kind {
+            ResourceKind::Cpu => Some("--reserve-cpu CPUS"),
+            ResourceKind::Memory => Some("--reserve-memory SIZE"),
+            ResourceKind::Generic(_) => None,
+        };
+        let options: Vec<_> = short.iter().filter_map(option).collect();
+        let command = if options.len() < short.len() {
+            String::new()
+        } else {
+            format!("docker service update {} {}", options.join(" "), quoted(&self.service().name))
+        };
+        let (amounts, name, by) = (amounts.join(" and "), &judged.name, by.unwrap_or_default());
+        let lower = "lower what the service reserves, which restarts its tasks";
+        let text = if large.is_some() {
+            format!("free {amounts} on {name}{by}, or {lower}")
+        } else if self.refused().any(|other| is_meant(other) && self.is_large(other)) {
+            format!("{lower}: {name} is too small, even without other tasks")
+        } else {
+            format!("{lower}: no node that it may use is large enough, even without other tasks")
+        };
+        Some(other(text, command))
+    }
+
+    /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
+    fn ports(&self) -> Option<PlacementRemedy> {
+        let own = &self.service().id;
+        let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
+        let users = |judged: &JudgedNode<'_>| -> Vec<(String, &ServiceId)> {
+            let ports = self.service().needs.ports.iter();
+            let users = ports.flat_map(|port| self.input.loads.publishers(judged.node, port).map(move |id| (port, id)));
+            users.map(|(port, id)| (port.to_string(), id)).collect()
+        };
+        if let Some(judged) = only().find(|judged| users(judged).iter().all(|(_, id)| *id != own)) {
+            let free = users(judged).into_iter().map(|(port, id)| {
+                let user = self.input.world.services.get(id).map_or(id.as_str(), |user| &user.name);
+                format!("free port {port} on {}: {user} uses it", judged.name)
+            });
+            return Some(other(free.collect::<Vec<_>>().join("; "), String::new()));
+        }
+        let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service()) == 0;
+        let judged = only().find(is_leaving).or_else(|| only().next())?;
+        let (port, _) = users(judged).into_iter().find(|(_, id)| *id == own)?;
+        let text = if is_leaving(&judged) {
+            format!("wait: its old task on {} is stopping, and has port {port} until it has ended", judged.name)
+        } else if self.takes_new_nodes() {
+            format!("add a node, or run fewer tasks: each node has port {port} only once")
+        } else if only().any(|judged| self.has_old_task(judged)) {
+            return None;
+        } else {
+            format!("run fewer tasks: each node has port {port} only once")
+        };
+        Some(other(text, String::new()))
+    }
+
+    fn maximum(&self) -> Option<PlacementRemedy> {
+        self.refused_only(|refusal| matches!(refusal, Refusal::MaxPerNode(_))).next()?;
+        let (service, most) = (self.service(), self.service().needs.max_per_node);
+        let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
+        let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
+        Some(other(
+            format!("{add}raise its maximum of {tasks} per node"),
+            format!("docker service update --replicas-max-per-node {} {}", most + 1, quoted(&service.name)),
+        ))
+    }
+
+    fn plugins(&self) -> Option<PlacementRemedy> {
+        let judged = self.refused_only(|refusal| matches!(refusal, Refusal::Plugin(_))).next()?;
+        let missing = judged.refusals.iter().filter_map(|refusal| match refusal {
+            Refusal::Plugin((kind, name)) => Some(format!("{} plugin {name}", kind.to_lowercase())),
+            _ => None,
+        });
+        let missing: Vec<_> = missing.collect();
+        Some(other(format!("install the {} on {}", missing.join(" and the "), judged.name), String::new()))
+    }
+
+    /// Returns the node that is easiest to make fit. One that a constraint excludes by its name, role or platform is never
+    /// meant to run the task.
+    fn nearest(&self) -> Option<&'a JudgedNode<'a>> {
+        let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
+        let needs_other_spec =
+            |judged: &JudgedNode<'_>| judged.refusals.contains(&Refusal::Platform) || !self.is_large(judged);
+        self.refused_only(can_change).min_by_key(|judged| (!is_meant(judged), needs_other_spec(judged)))
+    }
+
+    /// Returns whether no node that is as suitable as the nearest has a remedy of its own.
+    fn is_only_way(&self, nearest: &JudgedNode<'_>) -> bool {
+        let has_one_kind = |judged: &JudgedNode<'_>| {
+            judged.refusals.windows(2).all(|pair| pair.first().map(discriminant) == pair.last().map(discriminant))
+        };
+        let has_remedy = |judged: &JudgedNode<'_>| {
+            let own = OwnTasks::Leave;
+            let fits = || self.input.loads.refusal(judged.node, self.service(), &self.service().places, own).is_none();
+            (has_one_kind(judged) && self.is_large(judged) >= self.is_large(nearest))
+                || (self.has_old_task(judged) && fits())
+        };
+        if !is_meant(nearest) {
+            return self.refused_only(lacks_label).next().is_none();
+        }
+        !self.refused().any(|judged| is_meant(judged) && has_remedy(judged))
+    }
+
+    /// Names everything that refuses a node.
+    fn obstacles(&self, judged: &JudgedNode<'_>) -> PlacementRemedy {
+        let describe = |refusal: &Refusal| match refusal {
+            Refusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
+            Refusal::Resources(_) if !self.is_large(judged) => {
+                format!("{refusal}, and too small even without other tasks")
+            }
+            Refusal::HostModePort(port) => {
+                let by =
+                    self.input.loads.publishers(judged.node, port).find_map(|id| self.input.world.services.get(id));
+                match by {
+                    Some(by) if by.id == self.service().id && self.has_old_task(judged) => {
+                        format!("{refusal} by its own old task (start-first)")
+                    }
+                    Some(by) => format!("{refusal} by {}", by.name),
+                    None => refusal.to_string(),
+                }
+            }
+            _ => refusal.to_string(),
+        };
+        let reasons: Vec<String> = judged.refusals.iter().map(describe).collect();
+        other(format!("{} is the nearest: {}", judged.name, reasons.join("; ")), String::new())
+    }
+}
+
+/// Returns whether a node satisfies all constraints.
+fn is_meant(judged: &JudgedNode<'_>) -> bool {
+    !judged.refusals.iter().any(|refusal| matches!(refusal, Refusal::Constraint(_)))
+}
+
+fn is_about_label(constraint: &str) -> bool {
+    let constraint = constraint.trim_start().to_lowercase();
+    constraint.starts_with("node.labels.") || constraint.starts_with("engine.labels.")
+}
+
+fn lacks_label(refusal: &Refusal) -> bool {
+    matches!(refusal, Refusal::Constraint(text) if label(text).is_some())
+}
+
+/// Joins the names of nodes; `None` without any.
+fn names<'a>(nodes: impl Iterator<Item = &'a JudgedNode<'a>>) -> Option<String> {
+    let names: Vec<&str> = nodes.map(|judged| judged.name.as_str()).collect();
+    (!names.is_empty()).then(|| join_names(&names, MOST))
+}
+
+/// Returns the argument by which a command names a node: its id if several nodes share the host name.
+fn node_argument(judged: &JudgedNode<'_>) -> String {
+    let Node { id, hostname, .. } = judged.node;
+    quoted(if judged.name == *hostname { hostname } else { id })
+}
+
+/// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.
+fn label(constraint: &str) -> Option<String> {
+    let (key, value) = constraint.split_once("==")?;
+    let prefix = "node.labels.";
+    let key = key.trim();
+    let is_label = key.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix));
+    is_label.then(|| format!("{}={}", &key[prefix.len()..], value.trim()))
+}

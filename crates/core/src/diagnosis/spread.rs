@@ -1,0 +1,72 @@
+//! Tasks that are unevenly spread over the nodes. The engine moves no task to a node that came back; a redeploy does.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::plan::{Goal, RedeployImage, Scope};
+use crate::swarm::world::World;
+use crate::swarm::{Database, GroupKey, HealthState, Node, OwnTasks, Service, ServiceMode};
+use crate::text::name_list::{counted, join_names};
+use crate::text::sanitize::clean;
+
+/// The services that a redeploy would spread better, and the nodes that would get tasks.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct UnevenSpread {
+    services: BTreeMap<GroupKey, BTreeSet<String>>,
+    nodes: BTreeSet<String>,
+}
+
+/// Returns whether the tasks of a service can move without harm, and the scheduler would spread them by node.
+fn can_move(world: &World, service: &Service) -> bool {
+    matches!(service.mode, ServiceMode::Replicated(2..))
+        && service.storage.is_empty()
+        && service.needs.local_data.is_empty()
+        && service.needs.cluster_volumes.is_empty()
+        && !service.needs.has_preferences
+        && world.state(&service.id) == HealthState::Ok
+        && Database::of(service).is_none()
+}
+
+impl UnevenSpread {
+    /// Finds the services that have at least two more tasks on one node than on another with room; `None` if there are none.
+    pub fn of(world: &World) -> Option<Self> {
+        let nodes: Vec<&Node> = world.nodes.values().filter(|node| node.takes_tasks()).collect();
+        let (loads, mut found) = (std::cell::LazyCell::new(|| world.loads()), Self::default());
+        for service in world.services.values().filter(|service| can_move(world, service)) {
+            let most = nodes.iter().map(|node| loads.tasks(node, service)).max().unwrap_or(0);
+            let is_short = |node: &&&Node| {
+                loads.tasks(node, service) + 2 <= most
+                    && loads.refusal(node, service, &service.places, OwnTasks::Stay).is_none()
+            };
+            let short: Vec<String> = nodes.iter().filter(is_short).map(|node| clean(&node.hostname)).collect();
+            if !short.is_empty() {
+                found.services.entry(GroupKey::of(service)).or_default().insert(service.name.clone());
+                found.nodes.extend(short);
+            }
+        }
+        (!found.services.is_empty()).then_some(found)
+    }
+
+    /// Counts the services: `3 services`.
+    pub fn counted(&self) -> String {
+        counted(self.services.values().map(BTreeSet::len).sum(), "service")
+    }
+
+    /// Returns the words beside the key that plans the redeploys.
+    pub fn offer(&self) -> String {
+        format!("spread {}", self.counted())
+    }
+
+    pub fn describe(&self) -> String {
+        let nodes: Vec<&String> = self.nodes.iter().collect();
+        format!("tasks are unevenly spread: too few on {}", join_names(&nodes, 2))
+    }
+
+    /// Returns the redeploys, one for each group.
+    pub fn goals(&self) -> impl Iterator<Item = Goal> {
+        self.services.iter().map(|(group, names)| Goal::Redeploy {
+            group: group.clone(),
+            scope: Scope::Services(names.clone()),
+            by: RedeployImage::Same,
+        })
+    }
+}

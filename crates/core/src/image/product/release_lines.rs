@@ -1,0 +1,106 @@
+//! Which releases of a product are worth an update: some lines are short-lived, and some cannot be skipped.
+
+use super::{Product, Upgrade};
+use crate::image::ImageRef;
+use crate::image::tag::Version;
+
+/// What the numbers of an image's version mean.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReleaseLines {
+    name: Option<Named>,
+    /// The product whose version the tag begins with.
+    product: Option<&'static Product>,
+}
+
+/// A product without data of its own whose releases follow a policy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Named {
+    /// Odd second numbers are short-lived.
+    EvenMinors,
+    /// Odd first numbers are.
+    EvenMajors,
+    Java,
+    Ubuntu,
+    Debian,
+    GitLab,
+}
+
+/// By the last part of the repository's name.
+const NAMED: [(&[&str], Named); 6] = [
+    (&["nginx", "nginx-unprivileged", "haproxy"], Named::EvenMinors),
+    (&["node"], Named::EvenMajors),
+    (&["eclipse-temurin", "amazoncorretto", "openjdk", "sapmachine"], Named::Java),
+    (&["ubuntu"], Named::Ubuntu),
+    (&["debian"], Named::Debian),
+    (&["gitlab-ce", "gitlab-ee"], Named::GitLab),
+];
+
+/// GitLab's required upgrade stops before 17.5; from then on they are x.2, x.5, x.8 and x.11 (docs.gitlab.com, "Upgrade paths").
+const OLD_GITLAB_STOPS: [[u64; 2]; 7] = [[15, 0], [15, 4], [15, 11], [16, 3], [16, 7], [16, 11], [17, 3]];
+
+impl ReleaseLines {
+    /// Returns the policy of an image whose tag begins with this version.
+    pub fn of(image: &ImageRef, version: &Version) -> Self {
+        let last = image.path.rsplit('/').next().unwrap_or_default();
+        let is_its =
+            |product: &&Product| product.named_version(image, None).is_some_and(|own| own.major() == version.major());
+        Self {
+            name: NAMED.iter().find(|(names, _)| names.contains(&last)).map(|(_, named)| *named),
+            product: Product::of_image(image).filter(is_its),
+        }
+    }
+
+    /// Returns whether the numbers are a known product's version, also if they look like a year.
+    pub fn is_version(self) -> bool {
+        self.product.is_some()
+    }
+
+    /// Returns whether the second number counts fixes, as in PostgreSQL 16.4.
+    pub(crate) fn second_is_fix(self, major: u64) -> bool {
+        let from =
+            self.product.and_then(|product| product.data_step.as_ref()).map_or(0, |step| step.minor_is_safe_from);
+        self.name == Some(Named::Debian) || (from > 0 && major >= from)
+    }
+
+    pub(crate) fn is_short_lived(self, version: &[u64]) -> bool {
+        match (self.name, version) {
+            (Some(Named::EvenMinors), [_, minor, ..]) => minor % 2 == 1,
+            // From 27 on, each line of Node.js gets long-term support.
+            (Some(Named::EvenMajors), [major, ..]) => major % 2 == 1 && *major < 27,
+            (Some(Named::Java), [major, ..]) => !matches!(major, 8 | 11) && (*major < 17 || major % 4 != 1),
+            (Some(Named::Ubuntu), [year, month, ..]) => year % 2 == 1 || *month != 4,
+            _ => false,
+        }
+    }
+
+    /// Returns whether an update leaves out a release that it has to pass through.
+    pub(crate) fn skips(self, old: &[u64], new: &[u64]) -> bool {
+        if let (Some(Named::GitLab), [major, minor, ..], [new_major, new_minor, ..]) = (self.name, old, new) {
+            let regular = (*major..=major + 1)
+                .flat_map(|major| [2, 5, 8, 11].map(|minor| [major, minor]))
+                .filter(|stop| *stop >= [17, 5]);
+            let mut stops = OLD_GITLAB_STOPS.into_iter().chain(regular);
+            return stops.any(|stop| [*major, *minor] < stop && stop < [*new_major, *new_minor]);
+        }
+        let Some(step) = self.product.and_then(|product| product.data_step.as_ref()) else { return false };
+        // A stop within the present major is offered beside the next major, as its `minor`.
+        let from = match (&step.upgrade, old, new) {
+            (Upgrade::InPlaceThrough(_), [major, ..], [new_major, ..]) if major != new_major => {
+                Version::of(&[*major, u64::MAX])
+            }
+            _ => Version::of(old),
+        };
+        step.skipped(&from, &Version::of(new)).is_some()
+    }
+}
+
+/// Returns whether another tag of an image's repository names a version that changes the data.
+pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
+    let Some((product, step)) =
+        Product::of_image(image).and_then(|product| Some((product, product.data_step.as_ref()?)))
+    else {
+        return false;
+    };
+    let series = |image: &ImageRef| product.named_version(image, None).map(|version| step.series(&version));
+    series(image) != series(&ImageRef { tag: Some(tag.to_owned()), ..image.clone() })
+}

@@ -1,0 +1,84 @@
+//! Queries: facts that must be learned before a plan or a check is complete.
+//!
+//! Each query has one state, its [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, asked, known or failed.
+
+use crate::swarm::GroupKey;
+use crate::swarm::id::{ChangeId, ServiceId};
+use crate::swarm::secret_reference::SecretKind;
+use crate::time::Time;
+
+/// A query that must be answered before a plan or a check is complete.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum FactQuery {
+    /// The image that a reference names.
+    Image(String),
+    /// The digest alone that a reference names; no registry counts that as a pull.
+    Digest(String),
+    Signature(super::signature::SignatureQuery),
+    /// The description of an image, by `repository@digest`.
+    ImageInfo(String),
+    /// The packages of an image, by `repository@digest`.
+    Packages(String),
+    Tags(String),
+    /// The image that a reference names according to the engine, which pulls as the nodes do.
+    Engine(String),
+    /// The vendor's version manifest.
+    Versions,
+    /// The task history of a service, by the service's id.
+    Tasks(ServiceId),
+    Record(ChangeId),
+    /// The slots of the journal: the state of all changes.
+    Journal,
+    /// The external deploys that were recorded for a group.
+    ExternalDeploys(GroupKey),
+    /// The name of a network, by its id.
+    Network(String),
+    /// What a database says about itself.
+    Database(crate::swarm::databases::DatabaseQuery),
+    /// The operator's credentials for a registry, by its host.
+    Login(String),
+    /// The new tasks of a held service beside its old ones.
+    Comparison(crate::change::ComparisonQuery),
+    /// The health check of a task, by the task's id.
+    Checkup(String),
+    /// Whether the engine has an image itself.
+    Local(String),
+    /// Whether the engine gets an image from its registry without credentials.
+    Public(String),
+    /// The existence of a secret or a config that a spec names.
+    Secret {
+        kind: SecretKind,
+        /// The id by which the spec names it.
+        id: String,
+        /// The start of the rollback that brought the spec. An answer holds for that spec only: between two rollbacks, a secret
+        /// can be removed.
+        since: Option<Time>,
+    },
+}
+
+impl FactQuery {
+    /// Returns whether the cluster answers the query, into its world; the answers to the others are only facts.
+    pub fn is_for_cluster(&self) -> bool {
+        matches!(
+            self,
+            Self::Tasks(_)
+                | Self::Record(_)
+                | Self::Journal
+                | Self::ExternalDeploys(_)
+                | Self::Network(_)
+                | Self::Database(_)
+        )
+    }
+
+    /// Returns the image or repository about which a registry is asked; `None` if no registry answers the query.
+    pub(super) fn registry_reference(&self) -> Option<&str> {
+        match self {
+            Self::Image(reference)
+            | Self::Digest(reference)
+            | Self::ImageInfo(reference)
+            | Self::Packages(reference)
+            | Self::Tags(reference) => Some(reference),
+            _ => None,
+        }
+    }
+}

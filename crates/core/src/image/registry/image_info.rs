@@ -1,0 +1,255 @@
+//! Descriptions of images, from their manifests and configurations (OCI image-spec).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::LookupError;
+use crate::image::{Digest, Platform};
+use crate::text::sanitize::clean;
+use crate::time::Time;
+
+/// The description of an image. It belongs to a digest and never changes.
+///
+/// If the digest is that of an index, layers and configuration are those of one of its images: of
+/// `linux/amd64`, or else of the first one. Control characters are removed from all texts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImageInfo {
+    /// The digest described: that of an index or of a single manifest.
+    pub digest: Digest,
+    /// The media type of the index or manifest with that digest.
+    pub media_type: String,
+    /// The entries of the index; empty for a single manifest.
+    #[serde(default)]
+    pub entries: Vec<IndexEntry>,
+    /// Annotations of the index and of the image's manifest; the manifest's take precedence.
+    #[serde(default)]
+    pub annotations: BTreeMap<String, String>,
+    /// The platform of these layers and this configuration, if known.
+    pub platform: Option<Platform>,
+    /// The digest of the manifest of these layers and this configuration.
+    pub manifest: Digest,
+    /// The image's layers, lowest first.
+    #[serde(default)]
+    pub layers: Vec<ImageLayer>,
+    #[serde(default)]
+    pub config: ImageConfig,
+}
+
+/// An image, or an attestation, that an index lists.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IndexEntry {
+    pub digest: Digest,
+    /// The platform; `None` for attestations, and if the index does not name it.
+    pub platform: Option<Platform>,
+    /// The variant of the architecture, such as `v8`; may be empty.
+    #[serde(default)]
+    pub variant: String,
+    /// The kind of an entry that is not an image, such as `attestation-manifest`; empty for an image.
+    #[serde(default)]
+    pub kind: String,
+    /// The digest of the image that an attestation is about, if the index names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<Digest>,
+}
+
+/// A layer, as the registry serves it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImageLayer {
+    /// The digest of the layer as the registry serves it.
+    pub digest: Digest,
+    /// The media type, which names the compression.
+    pub media_type: String,
+    /// The size in bytes, as the registry serves it.
+    pub size: u64,
+    /// The digest of the unpacked layer, if the configuration lists it. It is the same for the same
+    /// content, however compressed.
+    pub diff_id: Option<Digest>,
+}
+
+/// The configuration of an image. Values of environment variables are left out: they may hold secrets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ImageConfig {
+    pub created: Option<Time>,
+    pub labels: BTreeMap<String, String>,
+    /// The words of the entry point; empty: none.
+    pub entrypoint: Vec<String>,
+    /// The words of the default command; empty: none.
+    pub cmd: Vec<String>,
+    /// The user that the image runs as; empty: root.
+    pub user: String,
+    /// The exposed ports, such as `5432/tcp`.
+    pub ports: Vec<String>,
+    /// The paths declared as volumes.
+    pub volumes: Vec<String>,
+    /// The working directory; may be empty.
+    pub workdir: String,
+    /// The signal that stops a container; empty: `SIGTERM`.
+    pub stop_signal: String,
+    /// The health check (`CMD-SHELL …`); empty: none.
+    pub health: Vec<String>,
+    /// The names of the environment variables.
+    pub env: Vec<String>,
+    /// The version numbers in those variables that hold the version of a known product, such as `PG_MAJOR`, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub versions: BTreeMap<String, String>,
+    /// The build steps, oldest first.
+    pub history: Vec<BuildStep>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BuildStep {
+    pub created: Option<Time>,
+    /// The command as the builder recorded it. Values of variables and build arguments are left out: they
+    /// may hold secrets.
+    pub by: String,
+    /// True if the step made no layer.
+    pub empty: bool,
+}
+
+impl ImageInfo {
+    /// Returns the compressed size of all layers, in bytes.
+    pub fn size(&self) -> u64 {
+        self.layers.iter().map(|layer| layer.size).sum()
+    }
+
+    /// Returns an annotation, or else the label with the same key: builders write either (OCI image-spec,
+    /// annotations). A blank value counts as absent.
+    pub fn note(&self, key: &str) -> Option<&str> {
+        let found = self.annotations.get(key).or_else(|| self.config.labels.get(key));
+        found.map(String::as_str).filter(|text| !text.trim().is_empty())
+    }
+
+    /// Returns whether the image can start without a command from the service.
+    pub fn has_command(&self) -> bool {
+        !self.config.entrypoint.is_empty() || !self.config.cmd.is_empty()
+    }
+
+    /// Returns the build time from the configuration, or else from the annotation
+    /// `org.opencontainers.image.created`.
+    pub fn created(&self) -> Option<Time> {
+        self.config.created.or_else(|| Time::parse(self.note("org.opencontainers.image.created")?))
+    }
+}
+
+/// One entry in the file tree of an image.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FileEntry {
+    /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
+    pub path: String,
+    pub kind: FileKind,
+    /// The size of a file in bytes; 0 for a second hard link to the same file, and for every other kind.
+    pub size: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FileKind {
+    /// A file, or a hard link to one.
+    File,
+    Dir,
+    Link,
+    /// A device or a pipe.
+    Special,
+}
+
+/// The progress of reading an image's layers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LayerReadProgress {
+    /// The layer being read, counted from 1.
+    pub layer: usize,
+    pub layers: usize,
+    /// Bytes read so far, of all layers, compressed as the registry serves them.
+    pub bytes: u64,
+    /// The total number of bytes to read.
+    pub of: u64,
+}
+
+/// The files of an image, or the progress of reading them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ImageFilesState {
+    Reading(LayerReadProgress),
+    /// All entries of the file tree, sorted by path.
+    Known(Arc<Vec<FileEntry>>),
+    Failed(LookupError),
+}
+
+impl ImageFilesState {
+    pub fn known(&self) -> Option<&[FileEntry]> {
+        match self {
+            Self::Known(files) => Some(files),
+            Self::Reading(_) | Self::Failed(_) => None,
+        }
+    }
+}
+
+/// The packages of each platform of an image; none if it has no index, which is where builders attach them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PackageList(pub Vec<PlatformPackages>);
+
+/// The packages of one image of an index. Those of another platform can have other versions, or be other packages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlatformPackages {
+    /// The platform, such as `linux/arm64`.
+    pub platform: String,
+    /// The packages, sorted; `None` if the builder attached no list.
+    pub packages: Option<Vec<Package>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Package {
+    /// The name, as the package manager writes it.
+    pub name: String,
+    /// The version; empty if the list does not have it.
+    pub version: String,
+}
+
+/// An in-toto statement with an SPDX document (in-toto attestation framework; SPDX 2.3, "Package information").
+#[derive(Deserialize)]
+struct SpdxStatement {
+    predicate: SpdxDocument,
+}
+
+#[derive(Deserialize)]
+struct SpdxDocument {
+    packages: Vec<SpdxPackage>,
+}
+
+#[derive(Deserialize)]
+struct SpdxPackage {
+    name: String,
+    #[serde(rename = "versionInfo", default)]
+    version: String,
+}
+
+impl Package {
+    /// Reads the packages from an in-toto statement with an SPDX document.
+    pub fn read_all(statement: &[u8]) -> Result<Vec<Self>, serde_json::Error> {
+        let read: SpdxStatement = serde_json::from_slice(statement)?;
+        let package = |one: SpdxPackage| Self { name: clean(&one.name), version: clean(&one.version) };
+        let mut packages: Vec<Self> = read.predicate.packages.into_iter().map(package).collect();
+        packages.sort();
+        packages.dedup();
+        Ok(packages)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_packages_of_a_statement_by_buildkit() {
+        let text = r#"{"_type":"https://in-toto.io/Statement/v0.1","predicateType":"https://spdx.dev/Document",
+            "subject":[],"predicate":{"spdxVersion":"SPDX-2.3","packages":[
+                {"name":"openssl","SPDXID":"a","versionInfo":"3.0.17-1~deb12u2","licenseDeclared":"x"},
+                {"name":"openssl","SPDXID":"b","versionInfo":"3.0.17-1~deb12u2"},{"name":"adduser","SPDXID":"c"}]}}"#;
+        let package = |name: &str, version: &str| Package { name: name.to_owned(), version: version.to_owned() };
+        let all = vec![package("adduser", ""), package("openssl", "3.0.17-1~deb12u2")];
+        assert_eq!(Package::read_all(text.as_bytes()).unwrap(), all);
+        assert!(Package::read_all(br#"{"predicate":{"buildType":"x"}}"#).is_err(), "another kind of statement");
+    }
+}

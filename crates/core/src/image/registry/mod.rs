@@ -1,0 +1,128 @@
+//! Facts about images from their registries, each with its time and source.
+
+mod base_image;
+mod fact_query;
+mod facts;
+mod image_info;
+mod lookup_error;
+pub mod signature;
+pub mod tags;
+mod version_manifest;
+
+pub(crate) use base_image::{BASE_DIGEST, BASE_NAME, Undecided, is_layered_on, named_base, names_base};
+pub use base_image::{BaseStatus, base_verdict};
+pub use fact_query::FactQuery;
+pub use facts::{FactUpdate, Facts};
+pub use image_info::{BuildStep, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
+pub use image_info::{FileEntry, FileKind, ImageFilesState, LayerReadProgress};
+pub use image_info::{Package, PackageList, PlatformPackages};
+pub use lookup_error::LookupError;
+pub use version_manifest::{
+    POSTGRES, REPOSITORY_HOST, Stability, VersionEntry, VersionManifest, VersionManifestError, VersionManifestOrigin,
+};
+
+use serde::{Deserialize, Serialize};
+
+use crate::image::{Digest, Platform};
+use crate::time::Time;
+
+/// The number of images that a list looks up unasked at a registry that counts pulls: Docker Hub allows 100 in six hours.
+pub const FEW_PULLS: usize = 2;
+
+/// The party that a fact was learned from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FactSource {
+    Registry,
+    /// The engine's `/distribution` endpoint.
+    Engine,
+    /// A list that a person or a vendor maintains: a file, a URL, or the built-in list.
+    #[serde(rename = "written")]
+    Curated,
+}
+
+/// The state of a query: its answer or failure, with time and source.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum Fact<T> {
+    /// A query that was never sent.
+    #[default]
+    Unknown,
+    Pending,
+    /// An answer.
+    Known {
+        value: T,
+        at: Time,
+        via: FactSource,
+    },
+    Failed {
+        why: LookupError,
+        at: Time,
+    },
+}
+
+impl<T> Fact<T> {
+    pub fn known(&self) -> Option<&T> {
+        match self {
+            Self::Known { value, .. } => Some(value),
+            _ => None,
+        }
+    }
+
+    pub fn failed(&self) -> Option<&LookupError> {
+        match self {
+            Self::Failed { why, .. } => Some(why),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the query has succeeded or failed.
+    pub fn answered(&self) -> bool {
+        matches!(self, Self::Known { .. } | Self::Failed { .. })
+    }
+}
+
+/// The digest that a reference names, with its platforms.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResolvedImage {
+    /// The digest of the index, or of the image's manifest if there is no index.
+    pub digest: Digest,
+    /// The supported platforms, without attestations. `None` means that they are unknown, not that there are none.
+    pub platforms: Option<Vec<Platform>>,
+    /// The compressed size of all layers of one platform, in bytes; `None` if it needs further requests.
+    #[serde(default)]
+    pub size: Option<u64>,
+    /// The digests of the images that an index lists. Empty for a single manifest, and in an answer from
+    /// the engine.
+    #[serde(default)]
+    pub children: Vec<Digest>,
+    /// The registry's request limit, if it reports one.
+    #[serde(default)]
+    pub allowance: Option<RateLimit>,
+}
+
+impl ResolvedImage {
+    /// Creates a fact from a digest and platforms only, as the engine reports them.
+    pub fn new(digest: Digest, platforms: Option<Vec<Platform>>) -> Self {
+        Self { digest, platforms, size: None, children: Vec::new(), allowance: None }
+    }
+}
+
+/// A registry's request limit for this client (headers `RateLimit-Limit` and `RateLimit-Remaining`; Docker
+/// Hub's limits are described at `docs.docker.com/docker-hub/usage/pulls`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RateLimit {
+    /// The number of requests allowed in a window.
+    pub limit: u64,
+    /// The number of requests left in the current window.
+    pub remaining: u64,
+    /// The length of the window in seconds, if reported.
+    pub window: Option<u64>,
+}
+
+/// The tags of a repository, as the registry lists them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tags {
+    pub names: Vec<String>,
+    /// True if the registry has more tags than were read.
+    pub cut: bool,
+}

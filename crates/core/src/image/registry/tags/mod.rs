@@ -1,0 +1,776 @@
+//! The tags of a repository as candidates, in the order in which an operator would choose.
+//!
+//! The version manifest's image for the requested version comes first, then its newer images of the same
+//! major; then the tags of the running variant and precision, and the rest of its family, newest first; then all other tags, family by
+//! family. What the manifest names and the repository does not have comes last. Tags that are known to name the same image become one candidate, shown under a tag that does not
+//! move if it has one.
+
+use std::cmp::{Ordering, Reverse};
+use std::collections::BTreeMap;
+
+use crate::image::registry::{Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
+use crate::image::release::{Place, Release, Shape};
+use crate::image::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
+use crate::image::{Digest, ImageRef};
+use crate::text::fuzzy::Fuzzy;
+use crate::time::Time;
+
+#[derive(Clone, Copy, Debug)]
+pub struct CandidateInput<'a> {
+    /// The repository as written: `ghcr.io/pgedge/pgedge-postgres`.
+    pub repository: &'a str,
+    /// The tags that the registry lists; `None` before it has answered.
+    pub names: Option<&'a [String]>,
+    /// True if the registry has more tags than `names`.
+    pub is_cut: bool,
+    /// The images that the services run now, most common first.
+    pub runs: &'a [ImageRef],
+    /// The images that ran in the services before.
+    pub ran: &'a [ImageRef],
+    /// The images that failed in the services.
+    pub failed: &'a [ImageRef],
+    /// The version manifest's proposals, best first.
+    pub proposals: &'a [ProposedImage],
+    /// Cached registry answers about images.
+    pub facts: &'a Facts,
+}
+
+/// An image that an operator can choose.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TagCandidate {
+    /// The image as it is inserted into a text: `repository:tag`.
+    pub text: String,
+    /// The shown tag: of several for the same image, one that does not move.
+    pub tag: String,
+    /// The other tags for the same image.
+    pub also: Vec<String>,
+    pub digest: Option<Digest>,
+    pub created: Option<Time>,
+    /// An estimate whether the tag can move, with its reason.
+    pub constancy: TagMutability,
+    /// The tag of the image that is known to have named another image before, when the services ran that.
+    pub moved_tag: Option<String>,
+    /// The version manifest's proposal, if the image is one.
+    pub proposed: Option<ProposedImage>,
+    /// The image's state in the services; `None` if it never ran there.
+    pub here: Option<ImageRunState>,
+    /// True if the registry lists the tag; `None` if that is not known, and for an image of another repository.
+    pub listed: Option<bool>,
+    /// True for an image of another repository than the listed one.
+    pub is_elsewhere: bool,
+}
+
+/// The state of a candidate in the services that it is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ImageRunState {
+    Now,
+    /// The image that should run, but fails.
+    Failing,
+    /// The tag that runs, while the registry has another image for it now.
+    Moved,
+    /// An image that failed earlier.
+    Failed,
+    /// An image that ran earlier.
+    Before,
+}
+
+impl TagCandidate {
+    /// Returns all tags of the image, the shown one first.
+    pub fn tags(&self) -> impl Iterator<Item = &str> {
+        std::iter::once(self.tag.as_str()).chain(self.also.iter().map(String::as_str))
+    }
+
+    /// Returns whether it is this image: by digest if both are known, because tags move; else by tag.
+    pub fn is(&self, image: &ImageRef) -> bool {
+        let is_same = match self.digest.as_ref().zip(image.digest.as_ref()) {
+            Some((own, other)) => own == other,
+            None => self.tags().any(|tag| image.tag.as_deref() == Some(tag)),
+        };
+        is_same && ImageRef::parse(&self.text).is_ok_and(|own| own.same_repository(image))
+    }
+
+    /// Returns whether the listed repository is not known to have the image: only the version manifest names it.
+    pub fn is_upstream(&self) -> bool {
+        self.is_elsewhere || self.listed == Some(false)
+    }
+
+    /// Returns the key for queries about the image, `repository@digest`; `None` until the digest is known.
+    pub fn by_digest(&self) -> Option<String> {
+        Some(ImageRef::parse(&self.text).ok()?.by_digest(self.digest.as_ref()?))
+    }
+}
+
+/// Returns the candidates in the order in which an operator would choose; empty for a malformed repository.
+pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
+    let Ok(repository) = ImageRef::parse(source.repository) else { return Vec::new() };
+    let family = source.runs.first().and_then(|image| image.tag.as_deref()).map(RunningTagFamily::of);
+    let mut rows: Vec<(TagRank<'_>, TagCandidate)> = Vec::new();
+    let mut proposed: BTreeMap<String, usize> = BTreeMap::new();
+    for (at, proposal) in source.proposals.iter().enumerate() {
+        let Ok(image) = ImageRef::parse(&proposal.image) else { continue };
+        let tag = image.tag_or_latest();
+        let text = if image.same_repository(&repository) {
+            proposed.insert(tag.to_owned(), at);
+            format!("{}:{tag}", source.repository)
+        } else {
+            image.without_digest().to_owned()
+        };
+        let row = source.candidate(text, tag, Some(proposal.clone()), &repository);
+        let place = if row.is_upstream() { TagRank::Upstream(at) } else { TagRank::Proposed(at) };
+        rows.push((place, row));
+    }
+    let names = source.names.unwrap_or_default().iter().filter(|name| !is_attachment(name));
+    let has_dates = names.clone().any(|name| TagScheme::of(name) == Some(TagScheme::ShortDate));
+    for name in names.filter(|name| !proposed.contains_key(*name)) {
+        let text = format!("{}:{name}", source.repository);
+        // A chosen text is written into a document: a registry may list anything as a tag.
+        if ImageRef::parse(&text).is_err() {
+            continue;
+        }
+        let place = TagRank::of(name, family.as_ref(), has_dates);
+        rows.push((place, source.candidate(text, name, None, &repository)));
+    }
+    rows.sort_by(|(a, _), (b, _)| a.cmp(b));
+    gathered(rows.into_iter().map(|(_, row)| row))
+}
+
+impl CandidateInput<'_> {
+    fn candidate(&self, text: String, tag: &str, proposed: Option<ProposedImage>, listing: &ImageRef) -> TagCandidate {
+        let digest = self.facts.image(&text).known().map(|fact| fact.digest.clone());
+        let image = ImageRef::parse(&text).ok();
+        let about = image.as_ref().zip(digest.as_ref()).map(|(image, digest)| image.by_digest(digest));
+        let created = about.and_then(|about| self.facts.image_info(&about).known()?.created());
+        let in_listing = image.as_ref().is_some_and(|image| image.same_repository(listing));
+        let listed = self.names.filter(|_| in_listing).map(|names| names.iter().any(|name| name == tag));
+        let listed = listed.filter(|is_listed| *is_listed || !self.is_cut);
+        let has_moved = image.as_ref().is_some_and(|image| self.has_moved(image, digest.as_ref()));
+        let here = image.and_then(|image| self.here(&image, digest.as_ref()));
+        TagCandidate {
+            text,
+            tag: tag.to_owned(),
+            also: Vec::new(),
+            digest,
+            created,
+            constancy: constancy(tag),
+            moved_tag: has_moved.then(|| tag.to_owned()),
+            proposed,
+            here,
+            listed,
+            is_elsewhere: !in_listing,
+        }
+    }
+
+    /// Returns whether the services have or had another image by the same tag.
+    fn has_moved(&self, image: &ImageRef, digest: Option<&Digest>) -> bool {
+        let is_other = |other: &ImageRef| other.digest.as_ref().zip(digest).is_some_and(|(other, now)| other != now);
+        let mut known = self.runs.iter().chain(self.ran).chain(self.failed);
+        known.any(|other| other.same_repository(image) && other.tag == image.tag && is_other(other))
+    }
+
+    /// Compares an image with those of the services: by digest if both are known, because tags move; else by tag.
+    fn here(&self, image: &ImageRef, digest: Option<&Digest>) -> Option<ImageRunState> {
+        let stands = |other: &ImageRef| {
+            let same_tag = other.tag.is_some() && other.tag == image.tag;
+            match (&other.digest, digest) {
+                _ if !other.same_repository(image) => None,
+                (Some(other), Some(digest)) if other == digest => Some(true),
+                (Some(_), Some(_)) => same_tag.then_some(false),
+                _ => same_tag.then_some(true),
+            }
+        };
+        let now = self.runs.iter().filter_map(stands).max();
+        let was = |images: &[ImageRef]| images.iter().any(|other| stands(other) == Some(true));
+        match (now, was(self.failed)) {
+            (Some(true), failed) => Some(if failed { ImageRunState::Failing } else { ImageRunState::Now }),
+            (Some(false), _) => Some(ImageRunState::Moved),
+            (None, true) => Some(ImageRunState::Failed),
+            (None, false) => was(self.ran).then_some(ImageRunState::Before),
+        }
+    }
+}
+
+/// Returns whether a tag names an attachment of an image, such as a signature or an attestation
+/// (`sha256-<digest>[.sig]`; OCI distribution-spec, "Referrers Tag Schema", and sigstore's cosign).
+fn is_attachment(tag: &str) -> bool {
+    let hex = tag.strip_prefix("sha256-").and_then(|rest| rest.get(..64));
+    hex.is_some_and(|hex| hex.bytes().all(|b| b.is_ascii_hexdigit()))
+}
+
+/// Merges the tags of one image into one candidate, at the position of the best tag.
+fn gathered(rows: impl Iterator<Item = TagCandidate>) -> Vec<TagCandidate> {
+    let mut found: Vec<TagCandidate> = Vec::new();
+    let mut known: BTreeMap<String, usize> = BTreeMap::new();
+    for row in rows {
+        let at = row.by_digest().map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
+        match found.get_mut(at) {
+            Some(first) => join(first, row),
+            None => found.push(row),
+        }
+    }
+    found
+}
+
+fn join(first: &mut TagCandidate, other: TagCandidate) {
+    first.here = [first.here, other.here].into_iter().flatten().min();
+    first.moved_tag = first.moved_tag.take().or(other.moved_tag);
+    // A proposal keeps the tag that the manifest names.
+    if first.proposed.is_none() && first.constancy.floats() && !other.constancy.floats() {
+        first.also.insert(0, std::mem::replace(&mut first.tag, other.tag));
+        (first.text, first.constancy) = (other.text, other.constancy);
+    } else {
+        first.also.push(other.tag);
+    }
+}
+
+/// Returns the indices of the candidates that match the typed text, best first. Its letters must occur in
+/// order; adjacent letters score higher. An empty text matches all, in their order. `whole`: match the
+/// image text, not its tags.
+pub fn matching(candidates: &[TagCandidate], typed: &str, whole: bool) -> Vec<usize> {
+    let mut fuzzy = Fuzzy::new(typed);
+    if fuzzy.is_empty() {
+        return (0..candidates.len()).collect();
+    }
+    let mut score = |text: &str| fuzzy.score(text);
+    let mut found: Vec<(Reverse<u32>, usize)> = Vec::new();
+    for (at, candidate) in candidates.iter().enumerate() {
+        let best = if whole { score(&candidate.text) } else { candidate.tags().filter_map(&mut score).max() };
+        found.extend(best.map(|best| (Reverse(best), at)));
+    }
+    found.sort();
+    found.into_iter().map(|(_, at)| at).collect()
+}
+
+/// An image that the version manifest proposes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProposedImage {
+    /// The image, including its registry.
+    pub image: String,
+    /// The version that the image is for: `17.9_5`.
+    pub label: String,
+    /// True if the image is for a newer version than the requested one.
+    pub newer: bool,
+    pub stability: Stability,
+}
+
+impl ProposedImage {
+    fn of(entry: &VersionEntry, newer: bool) -> Self {
+        Self { image: entry.image.clone(), label: entry.label(), newer, stability: entry.stability }
+    }
+}
+
+/// The requested versions: those of the pin document, or else those of the running image.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ProposalInput<'a> {
+    /// The PostgreSQL version from the pin document, if set.
+    pub postgres: Option<&'a str>,
+    /// The Spock version from the pin document, if set.
+    pub spock: Option<&'a str>,
+    /// The running image, if known.
+    pub runs: Option<&'a ImageRef>,
+}
+
+/// Returns the manifest's image of a component for the requested version, then its stable images for newer
+/// versions of the same major, newest first.
+///
+/// If the version is unknown, the result is empty: the manifest's default is never used instead.
+pub fn proposals(manifest: &VersionManifest, component: &str, wish: &ProposalInput<'_>) -> Vec<ProposedImage> {
+    let (asked, newer) =
+        if component == POSTGRES { postgres(manifest, wish) } else { other(manifest, component, wish) };
+    let asked = asked.map(|entry| ProposedImage::of(entry, false));
+    asked.into_iter().chain(newer.into_iter().map(|entry| ProposedImage::of(entry, true))).collect()
+}
+
+type VersionMatches<'m> = (Option<&'m VersionEntry>, Vec<&'m VersionEntry>);
+
+fn postgres<'m>(manifest: &'m VersionManifest, wish: &ProposalInput<'_>) -> VersionMatches<'m> {
+    let tag = wish.runs.and_then(|image| PgEdgeTag::parse(image.tag.as_deref()?));
+    let running = || wish.runs.and_then(|image| manifest.of_image(image)).map(|(_, entry)| entry);
+    let version = wish.postgres.and_then(Version::parse);
+    let version = version.or_else(|| tag.as_ref().map(|tag| tag.postgres.clone()));
+    let Some(version) = version.or_else(|| Version::parse(&running()?.version)) else { return (None, Vec::new()) };
+    let spock = wish.spock.and_then(Version::parse).or_else(|| tag.map(|tag| tag.spock));
+    let spock = spock.or_else(|| Version::parse(running()?.spock.as_deref()?));
+    let entries = manifest.of(POSTGRES);
+    let mut of_version = entries.iter().filter(|entry| Version::parse(&entry.version).as_ref() == Some(&version));
+    // A tag is more precise about Spock than the manifest's keys: 5.0.6 is looked up as 5.
+    let fits = |entry: &&VersionEntry| {
+        let key = entry.spock.as_deref().and_then(Version::parse);
+        spock.as_ref().zip(key).is_none_or(|(spock, key)| spock.has_prefix(&key))
+    };
+    (of_version.rfind(fits), manifest.newer(&version, spock.map(|spock| spock.major())))
+}
+
+fn other<'m>(manifest: &'m VersionManifest, component: &str, wish: &ProposalInput<'_>) -> VersionMatches<'m> {
+    let Some(image) = wish.runs else { return (None, Vec::new()) };
+    let entries = manifest.of(component);
+    let listed = manifest.of_image(image).filter(|(name, _)| *name == component).map(|(_, entry)| &entry.version);
+    let version = listed.and_then(|version| Version::parse(version));
+    let Some(version) = version.or_else(|| leading(image.tag.as_deref()?)) else { return (None, Vec::new()) };
+    let asked = entries.iter().rfind(|entry| Version::parse(&entry.version).as_ref() == Some(&version));
+    (asked, manifest.newer_of(component, &version, None))
+}
+
+/// The family and major version of the running tag, which decide the order.
+struct RunningTagFamily {
+    family: String,
+    major: Option<u64>,
+    release: Option<(Release, Shape)>,
+}
+
+impl RunningTagFamily {
+    pub fn of(tag: &str) -> Self {
+        let release = Release::parse(tag).map(|release| (release.clone(), release.shape().0));
+        Self { family: family(tag), major: major(tag), release }
+    }
+}
+
+fn major(tag: &str) -> Option<u64> {
+    leading(tag).map(|version| version.major())
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum TagRank<'a> {
+    /// A proposal of the version manifest, by its position there.
+    Proposed(usize),
+    /// A tag of the major, variant and precision that runs, newest first; a release candidate is older than its release.
+    Alike(Reverse<Place>, Reverse<NaturalOrder<'a>>),
+    /// A tag of the family that runs, newest first.
+    Related(Reverse<NaturalOrder<'a>>),
+    /// A tag with a version: the major that runs first, then by major (descending), family and tag (descending).
+    Versioned(Reverse<bool>, Reverse<u64>, String, Reverse<NaturalOrder<'a>>),
+    /// A date, newest first. Where a repository has both, its dates are usually older than its versions.
+    Dated(Reverse<NaturalOrder<'a>>),
+    /// A build number, newest first.
+    Numbered(Reverse<NaturalOrder<'a>>),
+    /// A tag without a version, by family and tag (descending).
+    Other(String, Reverse<NaturalOrder<'a>>),
+    /// A proposal of the version manifest that the listed repository does not have, by its position there.
+    Upstream(usize),
+}
+
+impl<'a> TagRank<'a> {
+    /// Returns the rank of a tag; `has_dates` is true if the repository has dates with a short year.
+    pub fn of(tag: &'a str, running: Option<&RunningTagFamily>, has_dates: bool) -> Self {
+        let (family, natural) = (family(tag), Reverse(NaturalOrder(tag)));
+        // Another major is a larger step than any other build, and a repository may have left its dates for versions.
+        let is_of_line =
+            |running: &&RunningTagFamily| running.major == major(tag) && TagScheme::of(tag) != Some(TagScheme::Date);
+        if let Some((release, shape)) = running.filter(is_of_line).and_then(|running| running.release.as_ref())
+            && let Some((its, place)) =
+                Release::parse(tag).filter(|its| its.is_comparable(release)).map(|its| its.shape())
+            && its == *shape
+        {
+            return Self::Alike(Reverse(place), natural);
+        }
+        match TagScheme::of(tag) {
+            Some(TagScheme::Date | TagScheme::ShortDate) => return Self::Dated(natural),
+            Some(TagScheme::VersionOrDate) if has_dates => return Self::Dated(natural),
+            Some(TagScheme::Build) => return Self::Numbered(natural),
+            Some(TagScheme::Version | TagScheme::VersionOrDate) | None => {}
+        }
+        if running.is_some_and(|running| running.family == family) {
+            return Self::Related(natural);
+        }
+        match major(tag) {
+            Some(major) => {
+                let same = running.is_some_and(|running| running.major == Some(major));
+                Self::Versioned(Reverse(same), Reverse(major), family, natural)
+            }
+            None => Self::Other(family, natural),
+        }
+    }
+}
+
+/// A text in natural order: numbers compare as numbers, so `17.10` comes after `17.9`, and `v2` compares as `2`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct NaturalOrder<'a>(pub &'a str);
+
+impl NaturalOrder<'_> {
+    /// Splits the text into parts: numbers as length and digits, so that none overflows; everything else by
+    /// character.
+    fn parts(&self) -> impl Iterator<Item = (u8, usize, &str)> {
+        let mut rest = self.0.strip_prefix('v').unwrap_or(self.0);
+        std::iter::from_fn(move || {
+            let first = rest.chars().next()?;
+            if first.is_ascii_digit() {
+                let end = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());
+                let (digits, after) = rest.split_at(end);
+                rest = after;
+                let digits = digits.trim_start_matches('0');
+                return Some((1, digits.len(), digits));
+            }
+            let (character, after) = rest.split_at(first.len_utf8());
+            rest = after;
+            Some((0, 0, character))
+        })
+    }
+}
+
+impl Ord for NaturalOrder<'_> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.parts().cmp(other.parts()).then_with(|| self.0.cmp(other.0))
+    }
+}
+
+impl PartialOrd for NaturalOrder<'_> {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::image::registry::{
+        Fact, FactSource, FactUpdate, ImageConfig, ImageInfo, POSTGRES, ResolvedImage, VersionManifest,
+        VersionManifestOrigin,
+    };
+
+    const PG: &str = "ghcr.io/pgedge/pgedge-postgres";
+
+    const MANIFEST: &str = r#"{ "schema_version": 1, "images": {
+    "postgres": [
+        {"postgres_version":"16.14","spock_version":"5","image":"pgedge-postgres:16.14-spock5.0.10-standard-1"},
+        {"postgres_version":"17.9","spock_version":"5","image":"pgedge-postgres:17.9-spock5.0.6-standard-2"},
+        {"postgres_version":"17.9","spock_version":"4","image":"pgedge-postgres:17.9-spock4.1-standard-1"},
+        {"postgres_version":"17.10","spock_version":"5","image":"pgedge-postgres:17.10-spock5.0.10-standard-1"},
+        {"postgres_version":"17.11","spock_version":"5","image":"pgedge-postgres:17.11-spock5.0.10-standard-1","stability":"dev"},
+        {"postgres_version":"18.4","spock_version":"5","image":"pgedge-postgres:18.4-spock5.0.10-standard-1","default":true}],
+    "mcp": [
+        {"version":"1.0.0","image":"postgres-mcp:1.0.0"},{"version":"1.10.0","image":"postgres-mcp:1.10.0"},
+        {"version":"1.9.0","image":"postgres-mcp:1.9.0"},{"version":"2.0.0","image":"postgres-mcp:2.0.0"}] } }"#;
+
+    fn manifest() -> VersionManifest {
+        VersionManifest::parse(MANIFEST, "ghcr.io/pgedge", VersionManifestOrigin::BuiltIn, None).unwrap()
+    }
+
+    fn image(text: &str) -> ImageRef {
+        ImageRef::parse(text).unwrap()
+    }
+
+    fn digest(digit: char) -> Digest {
+        Digest::parse(&format!("sha256:{}", digit.to_string().repeat(64))).unwrap()
+    }
+
+    /// Stores an image with these tags in the facts.
+    fn known(facts: &mut Facts, repository: &str, tags: &[&str], digit: char, created: i64) {
+        for tag in tags {
+            let value = ResolvedImage::new(digest(digit), None);
+            facts.learn(&format!("{repository}:{tag}"), Fact::Known { value, at: Time(1), via: FactSource::Registry });
+        }
+        let about = ImageInfo {
+            digest: digest(digit),
+            media_type: String::new(),
+            entries: Vec::new(),
+            annotations: BTreeMap::new(),
+            platform: None,
+            manifest: digest(digit),
+            layers: Vec::new(),
+            config: ImageConfig { created: Some(Time(created)), ..ImageConfig::default() },
+        };
+        let fact = Fact::Known { value: Arc::new(about), at: Time(1), via: FactSource::Registry };
+        facts.take(FactUpdate::ImageInfo(format!("{repository}@{}", digest(digit)), fact));
+    }
+
+    fn names(tags: &str) -> Vec<String> {
+        tags.split_whitespace().map(str::to_owned).collect()
+    }
+
+    fn tags(found: &[TagCandidate]) -> Vec<&str> {
+        found.iter().map(|candidate| candidate.tag.as_str()).collect()
+    }
+
+    #[test]
+    fn the_manifest_then_the_family_that_runs_then_all_others() {
+        let attached = [format!("sha256-{}.sig", "a".repeat(64)), format!("sha256-{}", "b".repeat(64))];
+        let mut names = names(
+            "latest main 16.10-spock5.0.4-standard-1 17-spock5-standard 17.10-spock5.0.10-debug-1 \
+         17.10-spock5.0.10-standard-1 17.8-spock5.0.5-standard-1 17.9-spock5.0.6-standard-1 \
+         17.9-spock5.0.6-standard-10 17.9-spock5.0.6-standard-2 18.4-spock5.0.10-standard-1 18.3-spock5.0.6-standard-2",
+        );
+        names.extend(attached);
+        let runs = [image(&format!("{PG}:17.9-spock5.0.6-standard-1@{}", digest('1')))];
+        let proposals =
+            proposals(&manifest(), POSTGRES, &ProposalInput { runs: runs.first(), ..ProposalInput::default() });
+        let facts = Facts::default();
+        let mut source = CandidateInput {
+            repository: PG,
+            names: Some(&names),
+            is_cut: false,
+            runs: &runs,
+            ran: &[image(&format!("{PG}:17.8-spock5.0.5-standard-1"))],
+            failed: &[image(&format!("{PG}:17.10-spock5.0.10-debug-1"))],
+            proposals: &proposals,
+            facts: &facts,
+        };
+        let found = candidates(&source);
+        assert_eq!(
+            tags(&found).join(" "),
+            "17.9-spock5.0.6-standard-2 17.10-spock5.0.10-standard-1 17.9-spock5.0.6-standard-10 \
+             17.9-spock5.0.6-standard-1 17.8-spock5.0.5-standard-1 17-spock5-standard \
+             17.10-spock5.0.10-debug-1 18.4-spock5.0.10-standard-1 18.3-spock5.0.6-standard-2 \
+             16.10-spock5.0.4-standard-1 latest main"
+        );
+        let of = |tag: &str| found.iter().find(|candidate| candidate.tag == tag).unwrap();
+        let first = of("17.9-spock5.0.6-standard-2");
+        assert_eq!(first.text, format!("{PG}:17.9-spock5.0.6-standard-2"));
+        let proposed = first.proposed.as_ref().unwrap();
+        assert_eq!((proposed.label.as_str(), proposed.newer, first.listed), ("17.9_5", false, Some(true)));
+        assert!(of("17.10-spock5.0.10-standard-1").proposed.as_ref().unwrap().newer);
+        assert_eq!(
+            of("17.9-spock5.0.6-standard-1").here,
+            Some(ImageRunState::Now),
+            "no digest is known of it: its tag runs"
+        );
+        assert_eq!(of("17.8-spock5.0.5-standard-1").here, Some(ImageRunState::Before));
+        assert_eq!(of("17.10-spock5.0.10-debug-1").here, Some(ImageRunState::Failed));
+        assert_eq!(of("latest").constancy.why(), "it names no version");
+
+        source.names = None;
+        let alone = candidates(&source);
+        assert_eq!(
+            tags(&alone),
+            ["17.9-spock5.0.6-standard-2", "17.10-spock5.0.10-standard-1"],
+            "before anybody answered"
+        );
+        assert_eq!(alone[0].listed, None);
+        source.names = Some(&[]);
+        assert_eq!(candidates(&source)[0].listed, Some(false));
+        source.repository = "not a repository";
+        assert_eq!(candidates(&source), []);
+    }
+
+    #[test]
+    fn tags_of_one_image_are_one_under_the_name_that_stays() {
+        let names = names("latest 1 1.31 1.31.0 1.30.2 1.30 stable edge");
+        let mut facts = Facts::default();
+        known(&mut facts, "reg.example/web", &["latest", "1", "1.31", "1.31.0"], '1', 5000);
+        known(&mut facts, "reg.example/web", &["1.30.2", "1.30"], '2', 4000);
+        known(&mut facts, "reg.example/web", &["stable", "edge"], '3', 3000);
+        let runs = [image(&format!("reg.example/web:1@{}", digest('2')))];
+        let ran = [image(&format!("reg.example/web:old@{}", digest('3')))];
+        let source = CandidateInput {
+            repository: "reg.example/web",
+            names: Some(&names),
+            is_cut: false,
+            runs: &runs,
+            ran: &ran,
+            failed: &[],
+            proposals: &[],
+            facts: &facts,
+        };
+        let found = candidates(&source);
+        let told: Vec<_> = found.iter().map(|it| (it.tag.as_str(), it.also.join(" "), it.here)).collect();
+        assert_eq!(
+            told,
+            [
+                ("1.31.0", "1 1.31 latest".to_owned(), Some(ImageRunState::Moved)),
+                ("1.30.2", "1.30".to_owned(), Some(ImageRunState::Now)),
+                ("edge", "stable".to_owned(), Some(ImageRunState::Before)),
+            ],
+            "by digest, whatever the tag: `1` runs, and names another image by now"
+        );
+        assert_eq!((found[0].digest.clone(), found[0].created), (Some(digest('1')), Some(Time(5000))));
+        assert_eq!(found[1].by_digest(), Some(format!("reg.example/web@{}", digest('2'))));
+        assert_eq!(matching(&found, "latest", false), [0], "any of its tags finds it");
+
+        let floating = ProposedImage {
+            image: "reg.example/web:1.30".into(),
+            label: "1.30".into(),
+            newer: false,
+            stability: crate::image::registry::Stability::Stable,
+        };
+        let proposals = [floating];
+        let found = candidates(&CandidateInput { proposals: &proposals, ..source });
+        assert_eq!((found[0].tag.as_str(), found[0].also.as_slice()), ("1.30", &["1.30.2".to_owned()][..]));
+    }
+
+    #[test]
+    fn what_the_manifest_proposes() {
+        let manifest = manifest();
+        let labels = |component: &str, wish: ProposalInput<'_>| -> Vec<String> {
+            proposals(&manifest, component, &wish)
+                .into_iter()
+                .map(|it| format!("{}{}", if it.newer { "+" } else { "" }, it.label))
+                .collect()
+        };
+        let standard = image(&format!("{PG}:17.9-spock5.0.6-standard-1"));
+        let custom = image(&format!("{PG}:my-custom-image"));
+        let mirror = image("reg.example/mirror/pg:17.9-spock4.1-standard-7");
+        let postgres = |postgres, spock, runs| ProposalInput { postgres, spock, runs };
+        for (wish, wanted) in [
+            (postgres(None, None, Some(&standard)), vec!["17.9_5", "+17.10_5"]),
+            (postgres(None, None, Some(&mirror)), vec!["17.9_4"]),
+            (postgres(Some("17.9"), Some("5"), Some(&custom)), vec!["17.9_5", "+17.10_5"]),
+            (postgres(Some("17.11"), None, Some(&standard)), vec!["17.11_5"]),
+            (postgres(Some("16.14"), Some("5"), Some(&standard)), vec!["16.14_5"]),
+            (postgres(Some("15.1"), Some("5"), None), vec![]),
+            (postgres(None, None, Some(&custom)), vec![]),
+            (postgres(None, None, None), vec![]),
+        ] {
+            assert_eq!(labels(POSTGRES, wish), wanted, "{wish:?}");
+        }
+        let mcp = image("ghcr.io/pgedge/postgres-mcp:1.0.0");
+        assert_eq!(
+            labels("mcp", ProposalInput { runs: Some(&mcp), ..ProposalInput::default() }),
+            ["1.0.0", "+1.10.0", "+1.9.0"]
+        );
+        let floating = image("ghcr.io/pgedge/postgres-mcp:latest");
+        assert_eq!(
+            labels("mcp", ProposalInput { runs: Some(&floating), ..ProposalInput::default() }),
+            Vec::<String>::new()
+        );
+    }
+
+    #[test]
+    fn what_the_own_registry_has_comes_before_another_registrys_proposals() {
+        let runs = [image("reg.example/mirror/pg:17.9-spock5.0.6-standard-2")];
+        let proposals =
+            proposals(&manifest(), POSTGRES, &ProposalInput { runs: runs.first(), ..ProposalInput::default() });
+        let names = names("17.9-spock5.0.6-standard-2");
+        let mut facts = Facts::default();
+        known(&mut facts, "reg.example/mirror/pg", &["17.9-spock5.0.6-standard-2"], '1', 1);
+        known(&mut facts, PG, &["17.9-spock5.0.6-standard-2"], '1', 1);
+        let source = CandidateInput {
+            repository: "reg.example/mirror/pg",
+            names: Some(&names),
+            is_cut: false,
+            runs: &runs,
+            ran: &[],
+            failed: &[],
+            proposals: &proposals,
+            facts: &facts,
+        };
+        let found = candidates(&source);
+        let told: Vec<_> = found.iter().map(|it| (it.text.as_str(), it.here, it.listed)).collect();
+        assert_eq!(
+            told,
+            [
+                ("reg.example/mirror/pg:17.9-spock5.0.6-standard-2", Some(ImageRunState::Now), Some(true)),
+                ("ghcr.io/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2", None, None),
+                ("ghcr.io/pgedge/pgedge-postgres:17.10-spock5.0.10-standard-1", None, None),
+            ]
+        );
+        assert_eq!(found.iter().map(TagCandidate::is_upstream).collect::<Vec<_>>(), [false, true, true]);
+        // The manifest names a version that the vendor's own registry does not list.
+        let runs = [image(&format!("{PG}:17.9-spock5.0.6-standard-2"))];
+        let own = CandidateInput { repository: PG, runs: &runs, ..source };
+        let order = |source: &CandidateInput<'_>| -> Vec<(String, Option<bool>)> {
+            candidates(source).into_iter().map(|it| (it.tag, it.listed)).collect()
+        };
+        let (asked, newer) = ("17.9-spock5.0.6-standard-2".to_owned(), "17.10-spock5.0.10-standard-1".to_owned());
+        assert_eq!(order(&own), [(asked.clone(), Some(true)), (newer.clone(), Some(false))]);
+        let cut = CandidateInput { names: Some(&[]), is_cut: true, ..own };
+        assert_eq!(order(&cut), [(asked, None), (newer, None)], "an incomplete list says nothing about what it lacks");
+    }
+
+    #[test]
+    fn dates_and_build_numbers_come_below_versions() {
+        let listed = names(
+            "10.10.0 10.11.3 10.11.4 10.11.5 2021.12.16 2020.04.1 20.04.1 9799770991 608111629 latest nightly 10.11.5-arm \
+         version-10.11.4",
+        );
+        let facts = Facts::default();
+        let expected = [
+            "10.11.5",
+            "10.11.4",
+            "10.11.3",
+            "10.10.0",
+            "10.11.5-arm",
+            "2021.12.16",
+            "2020.04.1",
+            "20.04.1",
+            "9799770991",
+            "608111629",
+            "latest",
+            "nightly",
+            "version-10.11.4",
+        ];
+        for runs in ["10.10.0", "2021.12.16"] {
+            let runs = [image(&format!("reg.example/web:{runs}"))];
+            let source = CandidateInput {
+                repository: "reg.example/web",
+                names: Some(&listed),
+                is_cut: false,
+                runs: &runs,
+                ran: &[],
+                failed: &[],
+                proposals: &[],
+                facts: &facts,
+            };
+            assert_eq!(tags(&candidates(&source)), expected);
+        }
+        let ubuntu = names("22.04 22.10 24.04 20.04");
+        let source = CandidateInput {
+            repository: "ubuntu",
+            names: Some(&ubuntu),
+            is_cut: false,
+            runs: &[],
+            ran: &[],
+            failed: &[],
+            proposals: &[],
+            facts: &facts,
+        };
+        assert_eq!(tags(&candidates(&source)), ["24.04", "22.10", "22.04", "20.04"]);
+    }
+
+    #[test]
+    fn letters_in_order_match_and_neighbours_are_better() {
+        let facts = Facts::default();
+        let names = names("17.10-spock5.0.9-standard-1 17.9-spock5.0.6-standard-2 16.9-spock5-debug-1 latest");
+        let source = CandidateInput {
+            repository: PG,
+            names: Some(&names),
+            is_cut: false,
+            runs: &[],
+            ran: &[],
+            failed: &[],
+            proposals: &[],
+            facts: &facts,
+        };
+        let found = candidates(&source);
+        let named = |typed: &str, whole: bool| -> Vec<&str> {
+            matching(&found, typed, whole).into_iter().map(|at| found[at].tag.as_str()).collect()
+        };
+        assert_eq!(named("", false), tags(&found));
+        assert_eq!(named("17.9", false), ["17.9-spock5.0.6-standard-2", "17.10-spock5.0.9-standard-1"]);
+        assert_eq!(named("dEb", false), ["16.9-spock5-debug-1"]);
+        assert_eq!(named("179s2", false), ["17.9-spock5.0.6-standard-2"]);
+        assert_eq!(named("ghcr", false), Vec::<&str>::new());
+        assert_eq!(named("ghcr.io/pg/postgres", true).len(), 4);
+        assert_eq!(named("^latest", false), Vec::<&str>::new(), "signs mean themselves");
+    }
+
+    #[test]
+    fn a_tag_that_is_none_is_not_proposed() {
+        let facts = Facts::default();
+        let names = ["1.0".to_owned(), "1\" # ".to_owned(), "a b".to_owned(), "../x".to_owned()];
+        let input = CandidateInput {
+            repository: "r/x",
+            names: Some(&names),
+            is_cut: false,
+            runs: &[],
+            ran: &[],
+            failed: &[],
+            proposals: &[],
+            facts: &facts,
+        };
+        assert_eq!(tags(&candidates(&input)), ["1.0"]);
+    }
+
+    #[test]
+    fn numbers_count_as_numbers() {
+        for sorted in [
+            &["main", "16", "16-20260206", "16-20261101", "17.9", "17.9.1", "v17.010", "17.10.1"][..],
+            &["17.9-spock5.0.6-standard-2", "17.9-spock5.0.6-standard-10", "17.9-spock5.0.10-standard-1"],
+            &["18446744073709551615", "18446744073709551616000", "18446744073709551616001"],
+        ] {
+            for pair in sorted.windows(2) {
+                assert!(NaturalOrder(pair[0]) < NaturalOrder(pair[1]), "{pair:?}");
+            }
+        }
+        assert_ne!(NaturalOrder("01"), NaturalOrder("1"), "other tags are other tags");
+    }
+}

@@ -1,0 +1,258 @@
+//! What is outdated: for each service, whether its tag has moved, and the newest tag of each level.
+//!
+//! A whole swarm costs one list of tags for each repository and one HEAD for each running tag. Build times and base images need
+//! requests that Docker Hub counts, so they are only asked for where the caller wants details.
+
+mod newer_tags;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+pub use self::newer_tags::Level;
+use self::newer_tags::NewerTags;
+use crate::history::RolledBack;
+use crate::image::product::release_lines::changes_data;
+use crate::image::registry::{Fact, FactQuery, Facts, LookupError, Tags};
+use crate::image::{Digest, ImageRef};
+use crate::pins;
+use crate::plan::Goal;
+use crate::plan::check::running_image_checks;
+use crate::swarm::id::ServiceId;
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, Service};
+use crate::time::Time;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Offer {
+    pub level: Level,
+    pub tag: String,
+    /// The repository with the tag.
+    pub image: String,
+    /// Its build time, once details were asked for.
+    pub built: Option<Time>,
+    /// Set if its tag names a version that changes the data.
+    pub changes_data: bool,
+}
+
+impl Offer {
+    /// Returns its tag, or `moved` for the one that runs.
+    pub fn word(&self) -> &str {
+        if self.level == Level::Digest { "moved" } else { &self.tag }
+    }
+}
+
+/// What is newer than the image of one service.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Outdated {
+    pub service: ServiceId,
+    pub name: String,
+    pub image: String,
+    /// Whether its tag names another image now; `None` if that is not known.
+    pub moved: Option<bool>,
+    /// At most one of each level, the smallest first.
+    pub offers: Vec<Offer>,
+    /// Why newer tags are not known.
+    pub unknown: Option<String>,
+    /// What was left out and why, and what else is known.
+    pub notes: Vec<String>,
+    /// Set if a registry has yet to answer.
+    pub is_pending: bool,
+    /// Set if a registry has failed to, so that something newer may have been missed.
+    pub has_failed: bool,
+    /// The build time of its image, and whether its base image is outdated, once details were asked for.
+    pub built: Option<Time>,
+    pub base_is_old: Option<bool>,
+}
+
+/// The newer tags of images, kept while their lists stay the same: a list can have 20,000 tags.
+#[derive(Clone, Debug, Default)]
+pub struct Survey(BTreeMap<String, (Arc<Tags>, Result<NewerTags, String>)>);
+
+/// Returns the queries for a service that are cheap: its repository's tags, and the digest that its tag names now.
+pub fn queries(service: &Service, facts: &Facts) -> BTreeSet<FactQuery> {
+    let Some(image) = tagged_image(service) else {
+        return BTreeSet::new();
+    };
+    let head = image.digest.as_ref().map(|_| FactQuery::Digest(image.without_digest().to_owned()));
+    let all = head.into_iter().chain([FactQuery::Tags(image.repository().to_owned())]);
+    all.filter(|query| !crate::plan::check::is_answered(query, facts)).collect()
+}
+
+fn tagged_image(service: &Service) -> Option<ImageRef> {
+    ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
+}
+
+fn built(text: &str, facts: &Facts) -> Option<Time> {
+    facts.image_info(&ImageRef::parse(text).ok()?.by_digest(&facts.digest(text)?)).known()?.created()
+}
+
+impl Survey {
+    /// Returns what is known to be newer than the image of a service.
+    pub fn of(&mut self, service: &Service, world: &World, facts: &Facts) -> Outdated {
+        let (id, name, text) = (service.id.clone(), service.name.clone(), service.image().to_owned());
+        let mut row = Outdated { service: id, name, built: built(&text, facts), image: text, ..Outdated::default() };
+        let Some(image) = tagged_image(service) else {
+            return Outdated { unknown: Some("the image has no tag".to_owned()), ..row };
+        };
+        let rolled_back = RolledBack::of(world, &GroupKey::of(service), service);
+        row.base_is_old = row.built.map(|_| running_image_checks::base_is_old(service.image(), facts));
+        row.is_pending = !queries(service, facts).is_empty();
+        row.note_moved(&image, &rolled_back, facts);
+        match facts.tags(image.repository()) {
+            Fact::Known { value: tags, .. } => {
+                match self.newer(&image, tags, facts) {
+                    Ok(newer) => row.note_newer(&image, newer, &rolled_back, facts),
+                    Err(why) => row.unknown = Some(why.clone()),
+                }
+                row.notes.extend(tags.cut.then(|| "the registry has more tags than were read".to_owned()));
+            }
+            Fact::Failed { why, .. } => {
+                row.has_failed |= *why != LookupError::NotFound;
+                row.unknown = Some(why.sentence(&image.host, "such repository"));
+            }
+            Fact::Unknown | Fact::Pending => {}
+        }
+        row
+    }
+
+    fn newer(&mut self, image: &ImageRef, tags: &Arc<Tags>, facts: &Facts) -> &Result<NewerTags, String> {
+        let find = || (tags.clone(), NewerTags::of(image, &tags.names, facts.tag_pattern(image)));
+        let known = self.0.entry(image.without_digest().to_owned()).or_insert_with(find);
+        if !Arc::ptr_eq(&known.0, tags) {
+            *known = find();
+        }
+        &known.1
+    }
+}
+
+impl Outdated {
+    fn note_moved(&mut self, image: &ImageRef, rolled_back: &RolledBack, facts: &Facts) {
+        let (tag, text) = (image.tag_or_latest(), image.without_digest());
+        let Some(running) = &image.digest else {
+            return self.notes.push("it runs by tag only: whether the tag has moved is not known".to_owned());
+        };
+        let is_part = |now: &Digest| {
+            facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
+        };
+        match facts.head(text) {
+            Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),
+            Fact::Known { value: now, .. } => {
+                self.moved = Some(true);
+                if rolled_back.has(image, Some(now)) {
+                    return self.notes.push(format!("what `{tag}` names now was rolled back"));
+                }
+                let (tag, image, built) = (tag.to_owned(), text.to_owned(), built(text, facts));
+                if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
+                    return self.notes.push(format!("what `{tag}` names now was built before what runs"));
+                }
+                self.offers.push(Offer { level: Level::Digest, tag, image, built, changes_data: false });
+            }
+            Fact::Failed { why, .. } => {
+                self.has_failed |= *why != LookupError::NotFound;
+                self.notes.push(why.sentence(&image.host, &format!("tag `{tag}` any more")));
+            }
+            Fact::Unknown | Fact::Pending => {}
+        }
+    }
+
+    fn note_newer(&mut self, image: &ImageRef, newer: &NewerTags, rolled_back: &RolledBack, facts: &Facts) {
+        for level in [Level::Patch, Level::Minor, Level::Major] {
+            for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
+                let text = format!("{}:{tag}", image.repository());
+                let built = built(&text, facts);
+                if rolled_back.has(&ImageRef { tag: Some(tag.clone()), ..image.clone() }, facts.digest(&text).as_ref())
+                {
+                    self.notes.push(format!("{tag} was rolled back"));
+                } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
+                    self.notes.push(format!("{tag} was built before what runs"));
+                } else {
+                    self.offers.push(Offer {
+                        level,
+                        tag: tag.clone(),
+                        image: text,
+                        built,
+                        changes_data: changes_data(image, tag),
+                    });
+                    break;
+                }
+            }
+        }
+        self.notes.extend(
+            newer.elsewhere.as_ref().map(|tag| format!("newer versions exist only in other variants, such as {tag}")),
+        );
+    }
+
+    /// Returns whether there is anything to say of it.
+    pub fn has_news(&self) -> bool {
+        !self.offers.is_empty() || !self.remarks().is_empty()
+    }
+
+    /// Returns all that is to be said beside the offers.
+    pub fn remarks(&self) -> Vec<String> {
+        let risky =
+            self.offers.iter().find(|offer| offer.changes_data).map(|offer| format!("{} changes the data", offer.tag));
+        let base = (self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned());
+        self.unknown
+            .iter()
+            .map(|why| format!("unknown: {why}"))
+            .chain(risky)
+            .chain(base)
+            .chain(self.notes.iter().cloned())
+            .collect()
+    }
+
+    pub fn offer(&self, level: Level) -> Option<&Offer> {
+        self.offers.iter().find(|offer| offer.level == level)
+    }
+
+    /// Returns the largest offer up to a level that leaves the data alone.
+    pub fn best(&self, most: Level) -> Option<&Offer> {
+        self.offers.iter().rfind(|offer| offer.level <= most && !offer.changes_data)
+    }
+
+    /// Returns the queries for the build times of its image and of these offers, and for its base image. More can follow an answer.
+    pub fn detail_queries<'a>(&'a self, offers: impl Iterator<Item = &'a Offer>, facts: &Facts) -> BTreeSet<FactQuery> {
+        let mut wants = running_image_checks::wants_of(&self.image, facts);
+        for offer in offers {
+            let about = ImageRef::parse(&offer.image).ok().zip(facts.digest(&offer.image));
+            wants.insert(about.map_or_else(
+                || FactQuery::Image(offer.image.clone()),
+                |(image, digest)| FactQuery::ImageInfo(image.by_digest(&digest)),
+            ));
+        }
+        wants.retain(|query| !crate::plan::check::is_answered(query, facts));
+        wants
+    }
+}
+
+/// Counts the services by what is known of them.
+pub fn summary(rows: &[Outdated]) -> String {
+    let state = |row: &Outdated| match row {
+        _ if !row.offers.is_empty() => 0,
+        _ if row.is_pending => 3,
+        _ if row.unknown.is_some() || row.moved.is_none() => 2,
+        _ => 1,
+    };
+    let count = |(at, words): (usize, &str)| {
+        Some(rows.iter().filter(|row| state(row) == at).count())
+            .filter(|count| *count > 0 || at == 0)
+            .map(|count| format!("{count} {words}"))
+    };
+    let words = ["can be updated", "without an update", "not known in full", "being looked up"];
+    let counts: Vec<String> = words.into_iter().enumerate().filter_map(count).collect();
+    format!("of {}: {}", crate::text::name_list::counted(rows.len(), "service"), counts.join(", "))
+}
+
+/// Returns the edit of a group's pins that gives these services these images.
+pub fn pinning<'a>(
+    world: &World,
+    group: &GroupKey,
+    in_force: &str,
+    images: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Goal {
+    let (mut text, mut set) = (in_force.to_owned(), BTreeSet::new());
+    for (service, image) in images {
+        set.extend(pins::key_for(world, group, service).map(|key| pins::pin(&mut text, world, group, &key, image)));
+    }
+    Goal::Pins { group: group.clone(), text, set }
+}

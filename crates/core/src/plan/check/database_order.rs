@@ -1,0 +1,57 @@
+//! The check that an update never runs the old and the new server of a database side by side.
+
+use super::image_check_input::FindingWithoutSubject;
+use crate::plan::finding::{Code, Finding, Severity};
+use crate::swarm::world::World;
+use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
+use crate::text::sanitize::quoted;
+
+/// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
+pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Vec<Finding> {
+    let Some(data) = shared_database(service, TaskPair::OldAndNew).filter(|_| !service.mode.is_job()) else {
+        return Vec::new();
+    };
+    let found = [order(service, &data, starts_first), slow_stop(service, &data, world).filter(|_| !starts_first)];
+    found.into_iter().flatten().map(|finding| finding.about(&[service], world)).collect()
+}
+
+/// Reports a server that has longer to stop than the engine waits for it.
+fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWithoutSubject> {
+    let may_run = world.health(&service.id).is_none_or(|health| health.running > 0);
+    if service.stop_grace < Task::AWAITED_STOP || !may_run {
+        return None;
+    }
+    let (grace, awaited) = (service.stop_grace.as_secs(), Task::AWAITED_STOP.as_secs());
+    let message =
+        format!("{data}, and may take {grace} s to stop: after {awaited} s Docker starts the new server beside it");
+    let hint = match service.mode {
+        ServiceMode::Replicated(_) => {
+            format!(
+                "if it can need that long: `pinnace scale {}=0`, update this service alone, and scale it back",
+                quoted(&service.name)
+            )
+        }
+        _ => "if it can need that long, first do what shortens its stop, such as a checkpoint".to_owned(),
+    };
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseSlowStop, message, hint))
+}
+
+fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWithoutSubject> {
+    let policy = &service.policy;
+    let (severity, message, hint) = if starts_first {
+        (
+            Severity::Error,
+            format!("{data}, and its update order is start-first: two servers would run on one data directory"),
+            "`U` (`--stop-first`) makes this plan stop the old server first".to_owned(),
+        )
+    } else if policy.rollback.start_first && policy.on_failure == FailureAction::Rollback {
+        (
+            Severity::Warning,
+            format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it"),
+            format!("first run `docker service update --rollback-order stop-first {}`", quoted(&service.name)),
+        )
+    } else {
+        return None;
+    };
+    Some(FindingWithoutSubject::new(severity, Code::DatabaseStartFirst, message, hint))
+}

@@ -1,0 +1,110 @@
+//! Rollbacks to an image that its registry does not verify: allowed for a digest that ran here, after a
+//! separate acknowledgement (`!`, `--unverified`).
+
+use super::local_images::where_it_ran;
+use super::lookup_diagnosis::failure;
+use crate::history::{landings, ran_here};
+use crate::image::ImageRef;
+use crate::image::registry::LookupError;
+use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInput};
+use crate::plan::finding::{Code, Severity};
+use crate::swarm::Service;
+
+/// Judges a failed look-up for a service that rolls back to the image.
+///
+/// A digest that ran here needs no registry: nodes that ran it have it cached. The result is then a warning
+/// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
+/// task must have run it. A digest that never ran here stays an error.
+pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
+    let said = failure(case.image, why, true);
+    if said.severity != Severity::Error {
+        return said;
+    }
+    if let Some(local) = super::local_images::assess(case, service) {
+        return local;
+    }
+    let lands = landings(case.world, case.group, service, &case.image.text);
+    let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
+    let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
+    if !ran || (*why == LookupError::NotFound && !cached) {
+        return said;
+    }
+    let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
+    let hint = "press `!` (`--unverified`) to go on without the registry: nodes without the cached image cannot \
+                start it";
+    FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
+}
+
+/// Explains in one clause why the registry does not verify an image.
+pub fn reason(image: &ImageRef, why: &LookupError) -> String {
+    let host = &image.host;
+    match why {
+        LookupError::NotFound if image.digest.is_some() => format!("{host} no longer has it"),
+        _ => why.sentence(host, "such image"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::image::registry::Facts;
+    use crate::plan::check::image_check_input::ImageCheckReason;
+    use crate::sample;
+    use crate::swarm::world::{Observation, World};
+    use crate::swarm::{GroupKey, Task, TaskState};
+
+    /// Returns the result for a rollback to an image whose tasks ended in `state` on some of the nodes `a` and `b`.
+    fn said(text: &str, why: &LookupError, state: &TaskState, nodes: &[&str]) -> (Severity, &'static str) {
+        let service = sample::service("web", "r.io/web:2");
+        let group = GroupKey::of(&service);
+        let mut world = World::default();
+        world.apply(Observation::Nodes(["a", "b"].map(sample::node).to_vec()), sample::NOW);
+        world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
+        let old = |node: &&str| Task {
+            image: text.into(),
+            desired: TaskState::Shutdown,
+            ..sample::task(node, &service, node, state.clone(), 60)
+        };
+        world.apply(
+            Observation::Tasks { service: service.id.clone(), tasks: nodes.iter().map(old).collect() },
+            sample::NOW,
+        );
+        let image = ImageRef::parse(text).unwrap();
+        let (services, facts) = (vec![&service], Facts::default());
+        let case = ImageCheckInput {
+            group: &group,
+            services,
+            world: &world,
+            facts: &facts,
+            image: &image,
+            by: ImageCheckReason::Back,
+        };
+        let said = assess(&case, &service, why);
+        assert!(!said.hint.is_empty());
+        (said.severity, said.code.name())
+    }
+
+    #[test]
+    fn a_digest_that_ran_takes_another_key_and_all_else_stays_an_error() {
+        let digest = format!("r.io/web:1@sha256:{}", "1".repeat(64));
+        let accept = (Severity::Warning, "not-verified");
+        let gone = (Severity::Error, "image-not-found");
+        let down = LookupError::Unreachable("connection refused".into());
+        let lost = (Severity::Error, "registry-unreachable");
+        for (text, why, state, nodes, expected) in [
+            (&*digest, &down, TaskState::Shutdown, &["a"][..], accept),
+            (&digest, &LookupError::Status { code: 503, reason: String::new() }, TaskState::Shutdown, &["a"], accept),
+            (&digest, &LookupError::Denied, TaskState::Shutdown, &["a"], accept),
+            (&digest, &down, TaskState::Rejected, &["a"], lost),
+            (&digest, &down, TaskState::Shutdown, &[], lost),
+            ("r.io/web:1", &down, TaskState::Shutdown, &["a"], lost),
+            (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], accept),
+            (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a"], gone),
+            ("r.io/web:1", &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], gone),
+            // The service pulls with its own credentials: an ordinary warning, without a separate acknowledgement.
+            (&digest, &LookupError::NoCredentials, TaskState::Shutdown, &["a"], (Severity::Warning, "no-credentials")),
+        ] {
+            assert_eq!(said(text, why, &state, nodes), expected, "{text} {why:?} {state} {nodes:?}");
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The check that an image is signed by whom `[[trust]]` names. What cannot be verified counts as not signed.
+
+use super::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
+use crate::image::ImageRef;
+use crate::image::registry::{Fact, Facts};
+use crate::plan::finding::{Code, Finding, Severity};
+
+/// Returns the error about an image; `None` if it is signed, needs no signature, or an answer is awaited.
+pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithoutSubject> {
+    let (why, hint) = match facts.signature_query(image).as_ref().map(|query| facts.signature(query)) {
+        None if facts.needs_signature(image) && facts.image(&image.text).answered() => {
+            ("its digest is not known".to_owned(), "choose an image that its registry serves".to_owned())
+        }
+        Some(Fact::Known { value: Err(why), .. }) => {
+            (why.clone(), "sign this digest with `cosign sign`, or correct `[[trust]]` in the configuration".to_owned())
+        }
+        Some(Fact::Failed { why, .. }) => (why.sentence(&image.host, "signatures"), why.hint(&image.host)),
+        _ => return None,
+    };
+    let message = format!("image \"{}\" has no trusted signature: {why}", image.text);
+    Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint))
+}
+
+pub(super) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
+    if !case.facts.needs_signature(case.image) {
+        return Vec::new();
+    }
+    case.each(|service| {
+        if case.image.digest.is_none() && doc.rules_for(case.group, service).floating == Some(true) {
+            let message =
+                format!("image \"{}\" is kept floating, so a node may pull one that is not signed", case.image.text);
+            return Some(FindingWithoutSubject::new(
+                Severity::Error,
+                Code::NotSigned,
+                message,
+                "remove `floating = true`",
+            ));
+        }
+        unsigned(case.image, case.facts)
+    })
+}

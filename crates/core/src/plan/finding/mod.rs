@@ -1,0 +1,180 @@
+//! Findings: infos, warnings and errors about images, pins and plans.
+
+mod code;
+
+pub use code::Code;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The severity of a finding; the order of the variants is the display order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Severity {
+    /// A problem that blocks its step, or the whole plan.
+    Error,
+    /// A risk that the operator can remove by editing, or has to acknowledge once per plan.
+    Warning,
+    /// A fact that is worth knowing.
+    Info,
+}
+
+impl fmt::Display for Severity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Error => "error",
+            Self::Warning => "warning",
+            Self::Info => "info",
+        })
+    }
+}
+
+/// One finding about an image, a pin or a plan, with its hint.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// The stable name of its code ([`Code::name`]); a text, so that the findings of a newer pinnace can be displayed.
+    pub code: String,
+    pub severity: Severity,
+    /// The subject: `n1 on host-1, host-2`, a service's name, or an image.
+    pub subject: String,
+    /// The statement about the subject.
+    pub message: String,
+    /// The hint for the operator; empty if nothing has to be done.
+    #[serde(default)]
+    pub hint: String,
+    /// The names of the services whose steps an error blocks. Empty for none, or, for an
+    /// error of the pin document, for all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub services: Vec<String>,
+    /// Set in a plan on an error that rests on a guess from names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guess: Option<Guess>,
+}
+
+/// The state of an error that the operator may override.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Guess {
+    /// It blocks until it is allowed.
+    Blocks,
+    /// It was allowed, and is a warning that needs no further acknowledgement.
+    Allowed,
+}
+
+impl Finding {
+    pub fn new(severity: Severity, code: Code, subject: impl Into<String>, message: impl Into<String>) -> Self {
+        Self {
+            code: code.name().to_owned(),
+            severity,
+            subject: subject.into(),
+            message: message.into(),
+            hint: String::new(),
+            services: Vec::new(),
+            guess: None,
+        }
+    }
+
+    #[must_use]
+    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+        self.hint = hint.into();
+        self
+    }
+
+    /// Sets the services that it concerns.
+    #[must_use]
+    pub fn on(mut self, services: impl IntoIterator<Item = String>) -> Self {
+        self.services = services.into_iter().collect();
+        self
+    }
+
+    /// Puts the name of its service into the commands of its hint, if it concerns only one.
+    pub(crate) fn name_service(&mut self) {
+        if let [service] = &self.services[..] {
+            self.hint = self.hint.replace(" SERVICE`", &format!(" {}`", crate::text::sanitize::quoted(service)));
+        }
+    }
+
+    pub fn is(&self, code: Code) -> bool {
+        self.code == code.name()
+    }
+
+    /// Returns whether a plan shows it above its services: it questions the plan as a whole.
+    pub fn leads(&self) -> bool {
+        self.severity != Severity::Info && (self.is(Code::OtherEdit) || self.is(Code::NotTheImage))
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}: {}: {}", self.severity, self.code, self.subject, self.message)?;
+        if !self.hint.is_empty() {
+            write!(f, "\nhint: {}", self.hint)?;
+        }
+        Ok(())
+    }
+}
+
+/// Merges findings that differ only in their subject, and sorts them: by severity, those that lead first, then by code
+/// and subject.
+pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
+    let mut all: Vec<Merged> = Vec::new();
+    let mut places = BTreeMap::new();
+    for finding in findings {
+        let key = (finding.severity, finding.code.clone(), finding.message.clone(), finding.hint.clone());
+        let at = *places.entry(key).or_insert(all.len());
+        match all.get_mut(at) {
+            Some(known) => known.add(finding),
+            None => all.push(Merged::new(finding)),
+        }
+    }
+    let mut all: Vec<Finding> = all.into_iter().map(|one| one.finding).collect();
+    all.sort_by(|a, b| {
+        (a.severity, !a.leads(), &a.code, &a.subject).cmp(&(b.severity, !b.leads(), &b.code, &b.subject))
+    });
+    all
+}
+
+/// A finding about several subjects, with what it names already: one for each of a thousand services is merged as well.
+struct Merged {
+    finding: Finding,
+    subjects: BTreeSet<String>,
+    services: BTreeSet<String>,
+}
+
+impl Merged {
+    fn new(mut finding: Finding) -> Self {
+        let mut services = BTreeSet::new();
+        finding.services.retain(|service| services.insert(service.clone()));
+        let parts = finding.subject.split(", ").map(str::to_owned);
+        Self { subjects: parts.chain([finding.subject.clone()]).collect(), services, finding }
+    }
+
+    fn add(&mut self, other: Finding) {
+        if !self.subjects.contains(&other.subject) {
+            self.finding.subject.push_str(", ");
+            self.finding.subject.push_str(&other.subject);
+            self.subjects.extend(other.subject.split(", ").map(str::to_owned).chain([other.subject.clone()]));
+        }
+        let fresh = other.services.into_iter().filter(|service| self.services.insert(service.clone()));
+        self.finding.services.extend(fresh);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hint_names_its_only_service() {
+        let hint = |services: &[&str]| {
+            let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").hint("`pinnace redeploy SERVICE`");
+            let mut finding = finding.on(services.iter().map(|name| (*name).to_owned()));
+            finding.name_service();
+            finding.hint
+        };
+        assert_eq!(hint(&["shop_web"]), "`pinnace redeploy shop_web`");
+        assert_eq!(hint(&["a", "b"]), "`pinnace redeploy SERVICE`");
+    }
+}

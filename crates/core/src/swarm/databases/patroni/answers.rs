@@ -1,0 +1,318 @@
+//! The reading of Patroni's REST answers and log lines (3.0 to 4.1).
+//!
+//! Roles and replication come from each member's own `/patroni`. `/cluster` is stale right after a switchover, and shows a
+//! detached replica as running without lag, so it only gives names, tags and the holder of the lock.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Member, MemberService, MemberState, PatroniCluster, Source, Survey};
+use crate::swarm::databases::entries;
+use crate::swarm::id::NodeId;
+use crate::text::sanitize::clean;
+use crate::time::Time;
+
+/// What one member answered to `/patroni`; one of each scope also has `/cluster`, `/config` and `/history`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct Reply {
+    pub patroni: Value,
+    pub cluster: Value,
+    pub config: Value,
+    pub history: Value,
+}
+
+impl Reply {
+    /// Returns the scope; `None` if this is no answer of Patroni.
+    pub fn scope(&self) -> Option<&str> {
+        self.patroni["patroni"]["scope"].as_str()
+    }
+
+    pub fn is_primary(&self) -> bool {
+        self.state() == MemberState::Primary
+    }
+
+    fn state(&self) -> MemberState {
+        match (self.patroni["state"].as_str(), self.patroni["role"].as_str()) {
+            (None | Some("unknown"), _) => MemberState::Unknown,
+            (Some("running"), Some("master" | "primary" | "standby_leader")) => MemberState::Primary,
+            (Some("running"), _) => MemberState::Replica,
+            _ => MemberState::Down,
+        }
+    }
+
+    /// A replica that never connected has replayed its own WAL, and received none.
+    fn position(&self) -> Option<u64> {
+        let xlog = &self.patroni["xlog"];
+        let received = xlog["received_location"].as_u64().unwrap_or(u64::MAX);
+        xlog["location"].as_u64().or_else(|| Some(self.replayed()?.min(received)))
+    }
+
+    fn replayed(&self) -> Option<u64> {
+        self.patroni["xlog"]["replayed_location"].as_u64()
+    }
+}
+
+/// A line in which Patroni says who leads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogLine {
+    at: Time,
+    task: Option<String>,
+    /// Whether the member holds the lock; `None` if nobody does.
+    leads: Option<bool>,
+    is_paused: bool,
+}
+
+impl LogLine {
+    /// Reads a line of a task's log; `None` for any other.
+    pub fn read(text: &str, at: Time, task: Option<String>) -> Option<Self> {
+        let (_, message) = text.split_once("INFO")?;
+        let owner = message.split_once("Lock owner: ").and_then(|(_, rest)| rest.split_once("; I am "));
+        let leads = match owner {
+            Some(("None", _)) => None,
+            Some((owner, own)) => Some(owner == own.trim_end()),
+            None if message.contains("leader with the lock") || message.contains("promoted self to") => Some(true),
+            None if message.contains("a secondary") && message.contains("following") => Some(false),
+            None => return None,
+        };
+        Some(Self { at, task, leads, is_paused: message.contains("PAUSE: ") })
+    }
+}
+
+/// All that was found out about one service.
+#[derive(Clone, Debug)]
+pub struct Seen {
+    pub service: MemberService,
+    /// Its task, if that has a container.
+    pub task: Option<String>,
+    pub node: Option<NodeId>,
+    /// The host name and the addresses of that container.
+    pub hosts: Vec<String>,
+    pub reply: Option<Reply>,
+    /// Of all its tasks.
+    pub log: Vec<LogLine>,
+}
+
+impl Seen {
+    fn scope(&self) -> Option<&str> {
+        self.reply.as_ref()?.scope()
+    }
+
+    /// Returns whether it is a member, whatever a cluster lists.
+    pub fn runs_patroni(&self) -> bool {
+        self.service.is_certain || self.scope().is_some() || !self.log.is_empty()
+    }
+
+    fn last_line(&self) -> Option<&LogLine> {
+        self.log.iter().filter(|line| line.task == self.task).max_by_key(|line| line.at)
+    }
+
+    /// Returns whether an entry of `/cluster` is this service. Before 3.1, `/patroni` does not name the member.
+    fn is_listed_as(&self, entry: &Value) -> bool {
+        if let Some(name) = self.reply.as_ref().and_then(|reply| reply.patroni["patroni"]["name"].as_str()) {
+            return entry["name"] == name;
+        }
+        let authority = entry["api_url"].as_str().and_then(|url| url.split('/').nth(2));
+        let api = authority.map(|host| host.rsplit_once(':').map_or(host, |(host, _)| host).trim_matches(['[', ']']));
+        let is_own = |name: &str| {
+            let name = name.strip_prefix("tasks.").unwrap_or(name);
+            name == self.service.name || name == self.service.member || self.hosts.iter().any(|host| host == name)
+        };
+        [entry["name"].as_str(), entry["host"].as_str(), api].into_iter().flatten().any(is_own)
+    }
+}
+
+/// Sorts what was seen into clusters. A silent member belongs to the cluster that lists it, else to that with the most similar name.
+pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
+    let mut scopes: BTreeMap<&str, Vec<&Seen>> = BTreeMap::new();
+    for one in seen {
+        if let Some(scope) = one.scope() {
+            scopes.entry(scope).or_default().push(one);
+        }
+    }
+    for one in seen.iter().filter(|one| one.scope().is_none()) {
+        let lists = |peer: &&Seen| {
+            let mut listed = peer.reply.iter().flat_map(|reply| entries(&reply.cluster["members"]));
+            listed.any(|entry| one.is_listed_as(entry))
+        };
+        let likeness =
+            |peer: &&Seen| peer.service.name.bytes().zip(one.service.name.bytes()).take_while(|(a, b)| a == b).count();
+        let rank = |peers: &[&Seen]| (peers.iter().any(lists), peers.iter().map(likeness).max());
+        let best = scopes.iter().map(|(scope, peers)| (rank(peers), *scope)).max();
+        if one.runs_patroni() || best.is_some_and(|((is_listed, _), _)| is_listed) {
+            scopes.entry(best.map_or("", |(_, scope)| scope)).or_default().push(one);
+        }
+    }
+    Survey { at, source, silence, clusters: scopes.values().map(|peers| cluster(peers)).collect() }
+}
+
+fn cluster(peers: &[&Seen]) -> PatroniCluster {
+    let replies = || peers.iter().filter_map(|one| one.reply.as_ref());
+    let shared = replies().find(|reply| reply.cluster.is_object()).cloned().unwrap_or_default();
+    let listed = entries(&shared.cluster["members"]);
+    let primary = replies().find(|reply| reply.is_primary());
+    // A cascading replica streams from another one.
+    let senders: Vec<&Value> = replies().flat_map(|reply| entries(&reply.patroni["replication"])).collect();
+    let view = ClusterView { primary, senders, history: entries(&shared.history) };
+
+    let mut members: Vec<Member> = peers.iter().map(|one| view.member(Some(one), entry_of(one, listed))).collect();
+    let is_elsewhere = |entry: &&Value| members.iter().all(|member| member.name != entry["name"].as_str().map(clean));
+    let elsewhere: Vec<Member> = listed.iter().filter(is_elsewhere).map(|entry| view.member(None, entry)).collect();
+    members.extend(elsewhere);
+
+    let has_answered = replies().next().is_some();
+    let lines = || peers.iter().filter_map(|one| one.last_line());
+    let has_leader = members.iter().any(|member| member.holds_lock || member.is_primary());
+    let is_on = |key: &str| shared.config[key] == true || matches!(shared.config[key].as_str(), Some("on" | "quorum"));
+    PatroniCluster {
+        scope: replies().find_map(Reply::scope).map(clean).unwrap_or_default(),
+        has_answered,
+        is_leaderless: !has_leader && (!listed.is_empty() || lines().any(|line| line.leads.is_none())),
+        is_paused: replies().any(|reply| reply.patroni["pause"] == true)
+            || (!has_answered && lines().max_by_key(|line| line.at).is_some_and(|line| line.is_paused)),
+        is_synchronous: is_on("synchronous_mode"),
+        is_strict: is_on("synchronous_mode") && is_on("synchronous_mode_strict"),
+        members,
+    }
+}
+
+fn entry_of<'a>(one: &Seen, listed: &'a [Value]) -> &'a Value {
+    let as_leader =
+        || listed.iter().find(|entry| is_leader(entry) && one.reply.as_ref().is_some_and(Reply::is_primary));
+    listed.iter().find(|entry| one.is_listed_as(entry)).or_else(as_leader).unwrap_or(&Value::Null)
+}
+
+fn is_leader(entry: &Value) -> bool {
+    matches!(entry["role"].as_str(), Some("leader" | "standby_leader"))
+}
+
+/// What the members of a cluster are measured by.
+struct ClusterView<'a> {
+    primary: Option<&'a Reply>,
+    senders: Vec<&'a Value>,
+    /// The timelines that have ended, each with its last position.
+    history: &'a [Value],
+}
+
+impl ClusterView<'_> {
+    fn member(&self, seen: Option<&Seen>, entry: &Value) -> Member {
+        let reply = seen.and_then(|seen| seen.reply.as_ref());
+        let line = seen.and_then(Seen::last_line).filter(|_| reply.is_none());
+        let sends_to_it = |sender: &&&Value| match entry["name"].as_str() {
+            Some(name) => sender["application_name"] == name,
+            None => seen.is_some_and(|seen| seen.hosts.iter().any(|host| sender["client_addr"] == host.as_str())),
+        };
+        let sender = self.senders.iter().filter(sends_to_it).find(|sender| sender["state"] == "streaming");
+        let state = match (reply, line.and_then(|line| line.leads)) {
+            (Some(reply), _) => reply.state(),
+            _ if seen.is_some_and(|seen| seen.task.is_none()) => MemberState::Down,
+            (None, Some(true)) if self.primary.is_none() => MemberState::Primary,
+            _ if line.is_some() || sender.is_some() => MemberState::Replica,
+            _ => MemberState::Unknown,
+        };
+        let name = entry["name"].as_str().or_else(|| sender?["application_name"].as_str()).map(clean);
+        let primary = self.primary.filter(|_| state != MemberState::Primary);
+        let streams = primary.map(|_| sender.is_some() && state != MemberState::Down);
+        let lag = || Some(primary?.position()?.saturating_sub(reply?.replayed()?));
+        Member {
+            service: seen.map(|seen| seen.service.id.clone()),
+            title: seen.map(|seen| clean(&seen.service.member)).or_else(|| name.clone()).unwrap_or_default(),
+            name,
+            task: seen.and_then(|seen| seen.task.clone()),
+            node: seen.and_then(|seen| seen.node.clone()),
+            state,
+            logged: line.map(|line| line.at),
+            led: seen
+                .iter()
+                .flat_map(|seen| &seen.log)
+                .filter(|line| line.leads == Some(true))
+                .map(|line| line.at)
+                .max(),
+            holds_lock: is_leader(entry),
+            streams,
+            position: reply.and_then(Reply::position),
+            lag: lag(),
+            is_synchronous: matches!(entry["role"].as_str(), Some("sync_standby" | "quorum_standby")),
+            is_nofailover: entry["tags"]["nofailover"] == true || entry["tags"]["failover_priority"] == 0,
+            has_diverged: streams == Some(false) && reply.is_some_and(|reply| self.is_ahead(reply) == Some(true)),
+        }
+    }
+
+    /// Returns whether a replica went on in a timeline after the primary had left it.
+    fn is_ahead(&self, replica: &Reply) -> Option<bool> {
+        let timeline = replica.patroni["timeline"].as_u64()?;
+        if timeline > self.primary?.patroni["timeline"].as_u64()? {
+            return Some(true);
+        }
+        let end = self.history.iter().find(|ended| ended[0] == timeline)?[1].as_u64()?;
+        Some(replica.replayed()? > end)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::Access;
+    use super::*;
+
+    fn seen(number: u8, patroni: Value) -> Seen {
+        let service = MemberService {
+            id: format!("id{number}").into(),
+            name: format!("db_pg{number}"),
+            member: format!("pg{number}"),
+            is_certain: true,
+            published: None,
+            access: Access::default(),
+        };
+        let reply = patroni.is_object().then(|| Reply { patroni, ..Reply::default() });
+        let hosts = vec![format!("10.0.1.{number}")];
+        Seen { service, task: Some(format!("t{number}")), node: None, hosts, reply, log: Vec::new() }
+    }
+
+    /// The answers of 3.0.2, which names no member, after a bad build: `/cluster` shows two replicas without lag.
+    #[test]
+    fn only_the_primary_knows_who_streams() {
+        let scope = json!({"version": "3.0.2", "scope": "db"});
+        let replica = |timeline: u64, at: u64| {
+            json!({"state": "running", "role": "replica", "timeline": timeline, "patroni": scope,
+                "xlog": {"received_location": at, "replayed_location": at}})
+        };
+        let primary = json!({"state": "running", "role": "master", "timeline": 25, "xlog": {"location": 9000},
+            "replication": [{"application_name": "b", "state": "streaming"}], "patroni": scope});
+        let mut all = [seen(1, primary), seen(2, replica(25, 9000)), seen(3, replica(24, 7000))];
+        let entry = |name: &str, role: &str, number: u8| json!({"name": name, "role": role, "state": "running", "lag": 0, "api_url": format!("http://10.0.1.{number}:8008/patroni")});
+        for (end, third) in [(6000, "has diverged"), (7000, "does not stream")] {
+            let reply = all[0].reply.as_mut().unwrap();
+            reply.cluster =
+                json!({"members": [entry("a", "leader", 1), entry("b", "replica", 2), entry("c", "replica", 3)]});
+            reply.history = json!([[23, 100, ""], [24, end, ""]]);
+            let found = survey(&all, Source::Port, None, Time(0));
+            let words: Vec<String> = found.members().map(Member::describe).collect();
+            assert_eq!(words[..2], ["primary", "replica, streams, lag 0 B"]);
+            assert!(words.len() == 3 && words[2].contains(third), "{words:?}");
+        }
+    }
+
+    #[test]
+    fn logs_give_roles_of_the_present_tasks_only() {
+        let line = |text: &str, at, task: &str| {
+            LogLine::read(&format!("2026-12-26 02:09:34,224 {text}"), Time(at), Some(task.to_owned()))
+        };
+        let mut all = [seen(1, Value::Null), seen(2, Value::Null), seen(3, Value::Null)];
+        all[0].log.extend(line("INFO: no action. I am (a), the leader with the lock", 1, "ended"));
+        all[1].log.extend(line("INFO: no action. I am (b), a secondary, and following a leader (a)", 1, "t2"));
+        all[2].log.extend(line("LOG:  statement: select 'the leader with the lock'", 1, "t3"));
+        let roles = |all: &[Seen]| {
+            let found = survey(all, Source::Log, None, Time(9));
+            (found.members().map(Member::role).collect::<Vec<_>>(), found.clusters[0].is_leaderless)
+        };
+        assert_eq!(roles(&all), (vec!["unknown", "replica", "unknown"], false));
+        all[1].log.extend(line("INFO: Lock owner: None; I am b", 2, "t2"));
+        assert!(roles(&all).1);
+        all[1].log.extend(line("INFO: promoted self to leader by acquiring session lock", 3, "t2"));
+        assert_eq!(roles(&all), (vec!["unknown", "primary", "unknown"], false));
+    }
+}

@@ -1,0 +1,161 @@
+//! The services that may be members of a Patroni cluster, by their specs. Answers and logs decide about the uncertain ones.
+
+use serde::{Deserialize, Serialize};
+
+use crate::swarm::id::ServiceId;
+use crate::swarm::{DATABASE, Database, Service, ServiceMode, member_of};
+use crate::text::sanitize::clean;
+
+/// The service label that says how Patroni is reached, or that the service is no member.
+pub const LABEL: &str = "pinnace.patroni";
+/// What else Patroni's own image runs in a stack.
+const OTHER_PROGRAMS: [&str; 4] = ["etcd", "haproxy", "pgbouncer", "confd"];
+/// Variables that only a member needs.
+const MEMBER_VARIABLES: [&str; 2] = ["PATRONI_NAME", "PATRONI_POSTGRESQL_DATA_DIR"];
+
+/// A service with one task that may be a member.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct MemberService {
+    pub id: ServiceId,
+    pub name: String,
+    /// Its name within the stack.
+    pub member: String,
+    /// Set if it counts as a member even while it shows no sign of Patroni.
+    #[serde(rename = "certain")]
+    pub is_certain: bool,
+    /// The port at which its node offers the REST API.
+    pub published: Option<u16>,
+    #[serde(flatten)]
+    pub access: Access,
+}
+
+/// How the REST API of a member is used.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Access {
+    /// The port in the container.
+    pub port: u16,
+    pub tls: bool,
+    pub user: Option<String>,
+    /// The name of the secret that holds the password.
+    pub secret: Option<String>,
+}
+
+impl Default for Access {
+    fn default() -> Self {
+        Self { port: 8008, tls: false, user: None, secret: None }
+    }
+}
+
+impl Access {
+    /// Reads the value of [`LABEL`]; `None` for `off`.
+    fn read(label: &str) -> Result<Option<Self>, String> {
+        let mut access = Self::default();
+        for word in label.split(',').map(str::trim).filter(|word| !word.is_empty()) {
+            let (key, value) = word.split_once('=').map_or((word, ""), |(key, value)| (key.trim(), value.trim()));
+            match (key.to_lowercase().as_str(), value) {
+                ("off" | "false" | "no", "") => return Ok(None),
+                ("on" | "true" | "yes", "") => {}
+                ("tls", "" | "true" | "false") => access.tls = value != "false",
+                ("user", name) if !name.is_empty() => access.user = Some(name.to_owned()),
+                ("secret", name) if !name.is_empty() => access.secret = Some(name.to_owned()),
+                ("port", _) => {
+                    let port = value.parse().ok().filter(|port| *port > 0);
+                    access.port = port.ok_or_else(|| format!("`{}` is not a port", clean(value)))?;
+                }
+                _ => return Err(format!("`{}` is not understood", clean(word))),
+            }
+        }
+        Ok(Some(access))
+    }
+}
+
+/// Why a service that runs Patroni cannot be treated as it says.
+pub(crate) enum Doubt {
+    /// Its label has this mistake.
+    Label(String),
+    /// It has several tasks, which the engine replaces in its own order.
+    SeveralTasks,
+}
+
+/// Returns whether a service deserves a closer look; this is asked of thousands.
+pub(crate) fn may_be_member(service: &Service) -> bool {
+    let names = ["patroni", "spilo", "postgres"];
+    service.label(DATABASE).is_none()
+        && (service.label(LABEL).is_some()
+            || service.names.command.starts_patroni
+            || !service.storage.is_empty()
+            || names.iter().any(|name| service.image().contains(name)))
+}
+
+/// Returns whether a service certainly runs Patroni; `None` if it does not.
+fn certainty(service: &Service) -> Option<bool> {
+    let (command, variables) = (&service.names.command, &service.names.environment);
+    if !may_be_member(service) || service.mode.is_job() || service.mode == ServiceMode::Replicated(0) {
+        return None;
+    }
+    if let Some(label) = service.label(LABEL) {
+        return (Access::read(label) != Ok(None)).then_some(true);
+    }
+    let is_named = variables.iter().any(|name| MEMBER_VARIABLES.contains(&name));
+    let is_postgresql = || Database::of(service).is_some_and(|database| database.is("PostgreSQL"));
+    if OTHER_PROGRAMS.contains(&command.program.as_str()) || !(is_named || command.starts_patroni || is_postgresql()) {
+        return None;
+    }
+    let repository = service.image().split('@').next().and_then(|image| image.rsplit('/').next()).unwrap_or_default();
+    let has_sign = ["patroni", "spilo"].iter().any(|name| repository.contains(name))
+        || variables.iter().any(|name| name.starts_with("PATRONI_") || name.starts_with("SPILO_"))
+        || published(service, Access::default().port).is_some();
+    // With a command of its own, such an image may make a backup.
+    Some(command.starts_patroni || command.asks_patroni || (has_sign && !service.own_command))
+}
+
+fn published(service: &Service, port: u16) -> Option<u16> {
+    let target = format!(":{port}/tcp");
+    service.names.ports.iter().find_map(|entry| entry.split_once(&target)?.0.parse().ok())
+}
+
+/// Returns the services of one group that may be members; none if that is a single PostgreSQL without a sign of Patroni.
+pub(crate) fn members<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<MemberService> {
+    let single = services.filter(|service| service.mode == ServiceMode::Replicated(1));
+    let found: Vec<(&Service, bool)> = single.filter_map(|service| Some((service, certainty(service)?))).collect();
+    if matches!(found[..], [(_, false)]) {
+        return Vec::new();
+    }
+    let own = |service: &Service| Access::read(service.label(LABEL)?).ok()?;
+    // One label serves all members that have none.
+    let shared = found.iter().find_map(|(service, _)| own(service)).unwrap_or_default();
+    let member = |(service, is_certain): &(&Service, bool)| {
+        let access = own(service).unwrap_or_else(|| shared.clone());
+        MemberService {
+            id: service.id.clone(),
+            name: service.name.clone(),
+            member: member_of(service),
+            is_certain: *is_certain,
+            published: published(service, access.port),
+            access,
+        }
+    };
+    found.iter().map(member).collect()
+}
+
+pub(crate) fn doubts(service: &Service) -> Option<Doubt> {
+    certainty(service).filter(|is_certain| *is_certain)?;
+    match service.label(LABEL).map(Access::read) {
+        Some(Err(mistake)) => Some(Doubt::Label(mistake)),
+        _ => (service.mode != ServiceMode::Replicated(1)).then_some(Doubt::SeveralTasks),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_label_names_the_access_or_its_mistake() {
+        let named = Access { port: 8443, tls: true, user: Some("ops".into()), secret: Some("Rest_pw".into()) };
+        assert_eq!(Access::read(" port=8443, TLS ,user=ops,secret=Rest_pw,"), Ok(Some(named)));
+        assert_eq!((Access::read("Off"), Access::read("")), (Ok(None), Ok(Some(Access::default()))));
+        assert_eq!(Access::read("port=80080"), Err("`80080` is not a port".into()));
+        assert_eq!(Access::read("tls,password=x"), Err("`password=x` is not understood".into()));
+    }
+}

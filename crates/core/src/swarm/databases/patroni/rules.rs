@@ -1,0 +1,247 @@
+//! When a member may be stopped, and when it counts as back. The plan states the rule; who is the primary is read when the step
+//! is taken, so a switchover is a part of whichever step stops the primary, and no step of its own.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Member, MemberService, MemberState, PatroniCluster};
+use crate::plan::finding::Code;
+use crate::swarm::id::ServiceId;
+use crate::text::problem::Problem;
+use crate::text::sanitize::quoted;
+use crate::text::size::size;
+
+/// The rule for a member whose task a step stops.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
+pub struct MemberRule {
+    pub service: ServiceId,
+    /// Its role when the plan was made.
+    pub role: PlannedRole,
+    /// The services of its cluster.
+    pub cluster: Vec<MemberService>,
+    /// Set if the plan expects a switchover before the step.
+    pub switches_over: bool,
+    /// Set if Patroni answered for the plan. Only otherwise may an operator go on without it.
+    #[serde(rename = "reached")]
+    pub was_reached: bool,
+    /// Set if the plan warns that Patroni cannot be reached.
+    #[serde(rename = "blind")]
+    pub is_blind: bool,
+    /// Set if the other members need not stream.
+    pub allows_not_whole: bool,
+    /// Set if the primary may be stopped although no replica can take over.
+    pub allows_no_replica: bool,
+}
+
+/// The role of a member, in the order in which members are taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PlannedRole {
+    /// It led last, and nobody does now: it has the newest rows, so it must be up before another one is promoted.
+    LastPrimary,
+    Broken,
+    Replica,
+    Synchronous,
+    Unknown,
+    Primary,
+}
+
+impl PlannedRole {
+    pub(crate) fn of(cluster: &PatroniCluster, member: &Member) -> Self {
+        let led_last = member.led.is_some() && cluster.members.iter().all(|other| other.led <= member.led);
+        let has_leader = cluster.members.iter().any(|other| other.is_primary() || other.is_silent_leader());
+        match member.state {
+            _ if member.is_primary() || member.is_silent_leader() => Self::Primary,
+            _ if led_last && !has_leader && (cluster.is_leaderless || member.state == MemberState::Down) => {
+                Self::LastPrimary
+            }
+            _ if member.streams == Some(false) || member.state == MemberState::Down => Self::Broken,
+            MemberState::Replica if member.is_synchronous => Self::Synchronous,
+            MemberState::Replica => Self::Replica,
+            _ => Self::Unknown,
+        }
+    }
+
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::LastPrimary => "last primary",
+            Self::Broken => "broken",
+            Self::Replica => "replica",
+            Self::Synchronous => "sync replica",
+            Self::Unknown => "role unknown",
+            Self::Primary => "primary",
+        }
+    }
+}
+
+/// Where a change stands when it is about to stop a member.
+#[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
+pub struct Situation {
+    /// The other members that the change has yet to stop.
+    pub waiting: Vec<ServiceId>,
+    /// Those that it has restarted, and that passed their gates.
+    pub passed: Vec<ServiceId>,
+    /// Set if the new image has failed in another member.
+    pub has_failed: bool,
+    /// Set on the way back, which may start on a cluster that is not whole.
+    pub goes_back: bool,
+    /// Set if the member does not start again.
+    pub is_drain: bool,
+    /// Set once a switchover was asked for: the member may be between its roles.
+    pub has_switched: bool,
+}
+
+/// What has to happen before a member is stopped.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Way {
+    /// Nothing; with what that costs, if anything.
+    Clear(Option<&'static str>),
+    /// The step of this member.
+    First(ServiceId),
+    /// A switchover, by Patroni's names; the best candidate comes first.
+    SwitchOver { leader: (ServiceId, String), candidates: Vec<(ServiceId, String)> },
+    /// The end of this state.
+    Blocked(Code, Problem),
+}
+
+/// The judgement of a member that was restarted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Gate {
+    /// What was proven.
+    Passed(&'static str),
+    /// What is missing, and what helps if it stays so.
+    Waits(Problem),
+}
+
+impl Member {
+    /// Returns whether it holds the lock and does not answer: it may well take writes.
+    fn is_silent_leader(&self) -> bool {
+        self.holds_lock && self.state == MemberState::Unknown
+    }
+
+    fn named(&self) -> Option<(ServiceId, String)> {
+        self.service.clone().zip(self.name.clone())
+    }
+}
+
+impl PatroniCluster {
+    /// Decides whether the member of a rule may be stopped now.
+    pub fn way(&self, rule: &MemberRule, now: &Situation) -> Way {
+        let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
+        // A log may say nothing of a role, and that is no sign of a fault.
+        let is_alone = self.members.len() == 1 && !self.has_answered && member.state != MemberState::Down;
+        let leads = member.is_primary() || member.is_silent_leader() || is_alone;
+        if self.is_paused && !now.is_drain && !(now.goes_back && member.state == MemberState::Down) {
+            let why = "Patroni is paused, and would leave PostgreSQL stopped after the restart";
+            return Way::Blocked(
+                Code::PatroniPaused,
+                Problem::new(why, "run `patronictl resume` in a member, then plan again"),
+            );
+        }
+        let is_waiting = |other: &&Member| now.waiting.iter().any(|service| other.is(service));
+        let role = |one: &Member| PlannedRole::of(self, one);
+        let first = self.members.iter().filter(is_waiting).min_by_key(|other| role(other)).filter(|_| !now.is_drain);
+        let is_urgent = |other: &&Member| leads || role(other) < role(member).min(PlannedRole::Replica);
+        if let Some(service) = first.filter(is_urgent).and_then(|other| other.service.clone()) {
+            return Way::First(service);
+        }
+        if now.has_switched && !leads && self.primary().is_none() {
+            return Way::Blocked(Code::ClusterNotWhole, self.not_whole("no member has become the primary".to_owned()));
+        }
+        let is_tolerant = now.goes_back || now.is_drain || rule.allows_not_whole || is_alone;
+        // A member that is of no use to the cluster can only get better.
+        let is_lost = member.state == MemberState::Down || member.streams == Some(false);
+        let mut others = self.members.iter().filter(|other| !other.is(&rule.service));
+        match self.gap().filter(|_| !is_tolerant && !is_lost) {
+            Some(gap) if !leads || others.any(Member::works) => {
+                Way::Blocked(Code::ClusterNotWhole, self.not_whole(gap))
+            }
+            _ if leads => self.successor(member, rule, now),
+            _ => Way::Clear(None),
+        }
+    }
+
+    /// Returns what keeps the cluster from being whole.
+    fn gap(&self) -> Option<String> {
+        if self.primary().is_none() {
+            let why = if self.is_leaderless { "the cluster has no primary" } else { "the primary does not answer" };
+            return Some(why.to_owned());
+        }
+        let broken = self.members.iter().filter(|member| !member.works());
+        let broken: Vec<String> = broken.map(|member| format!("{}: {}", member.title, member.describe())).collect();
+        (!broken.is_empty()).then(|| format!("the cluster is not whole ({})", broken.join("; ")))
+    }
+
+    fn not_whole(&self, why: String) -> Problem {
+        let diverged = self.members.iter().find(|member| member.has_diverged);
+        let mend = diverged
+            .map_or_else(|| "mend that first: `l` shows the logs, `R` goes back".to_owned(), |one| self.reinit(one));
+        Problem::new(why, mend)
+    }
+
+    /// Decides what happens before the primary stops.
+    fn successor(&self, primary: &Member, rule: &MemberRule, now: &Situation) -> Way {
+        let others = || self.members.iter().filter(|other| !other.is(&rule.service));
+        let is_in = |list: &[ServiceId], member: &Member| list.iter().any(|service| member.is(service));
+        let can_lead = |other: &&Member| {
+            other.streams == Some(true)
+                && !other.is_nofailover
+                && (other.is_synchronous || !self.is_synchronous)
+                && !is_in(&now.waiting, other)
+        };
+        let mut able: Vec<&Member> = others().filter(can_lead).collect();
+        able.sort_by_key(|other| (!is_in(&now.passed, other), other.lag));
+        let candidates: Vec<_> = able.into_iter().filter_map(Member::named).collect();
+        let why = match primary.named() {
+            _ if others().next().is_none() => {
+                return Way::Clear(Some("it is the only member: writes stop until it is back"));
+            }
+            _ if now.has_failed => "the new image has failed in another member",
+            Some(leader) if !candidates.is_empty() => return Way::SwitchOver { leader, candidates },
+            _ if !others().any(Member::works) => "no replica streams",
+            _ if others().all(|other| other.is_nofailover) => {
+                return Way::Clear(Some("all replicas are `nofailover`: writes stop until the primary is back"));
+            }
+            _ if self.is_synchronous => "no synchronous replica can take over",
+            _ => "no replica that streams can take over",
+        };
+        if rule.allows_no_replica {
+            return Way::Clear(Some("the primary stops without a switchover, as allowed"));
+        }
+        let why = format!("{why}: if the primary stops, a stale member may be promoted, and rows are lost");
+        Way::Blocked(Code::NoReplicaStreams, self.not_whole(why))
+    }
+
+    /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
+    /// showed just before. Health endpoints and equal timelines prove neither.
+    pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> Gate {
+        let logs = "`l` (`pinnace logs`) shows what its server says";
+        let waits = |why: &str, hint: &str| Gate::Waits(Problem::new(why, hint));
+        let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
+            let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);
+            return waits(if is_down { "PostgreSQL does not run" } else { "its Patroni does not answer" }, logs);
+        };
+        let Some(primary) = self.primary() else { return waits("the cluster has no primary that answers", logs) };
+        let mark = mark.into_iter().chain(primary.position).min();
+        match member.streams {
+            _ if member.is_primary() => Gate::Passed("runs as the primary"),
+            Some(true) if mark.is_some() && member.position >= mark => Gate::Passed("streams, and has caught up"),
+            Some(true) => waits(&format!("it is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
+            _ if member.has_diverged => waits("it has diverged from the primary", &self.reinit(member)),
+            _ => {
+                let hint =
+                    format!("{logs}; if this image worked before, it may have diverged: {}", self.reinit(member));
+                waits("it does not stream", &hint)
+            }
+        }
+    }
+
+    fn reinit(&self, member: &Member) -> String {
+        let name = quoted(member.name.as_deref().unwrap_or("MEMBER"));
+        format!(
+            "`patronictl reinit {} {name}` in a member discards its data and copies the primary's",
+            quoted(&self.scope)
+        )
+    }
+}

@@ -1,0 +1,181 @@
+//! What is known of the Patroni clusters of a group at one time, and the words for it.
+
+use serde::{Deserialize, Serialize};
+
+use crate::swarm::id::{NodeId, ServiceId};
+use crate::text::size::size;
+use crate::time::Time;
+
+/// One look at the services of a group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Survey {
+    pub at: Time,
+    pub source: Source,
+    /// Empty if no service turned out to be a member.
+    pub clusters: Vec<PatroniCluster>,
+    /// Why Patroni did not answer; `None` if it did, or if it was not asked.
+    pub silence: Option<String>,
+}
+
+/// Where an answer came from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Source {
+    Port,
+    Exec,
+    Job,
+    /// The logs show roles, and nothing of replication.
+    Log,
+}
+
+impl Source {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Port => "port",
+            Self::Exec => "exec",
+            Self::Job => "job",
+            Self::Log => "log",
+        }
+    }
+}
+
+/// The members with one scope.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
+pub struct PatroniCluster {
+    /// Empty if no member answered.
+    pub scope: String,
+    /// Set if a member answered; otherwise the logs are all that is known.
+    pub has_answered: bool,
+    /// Set if it is known that nobody holds the leader's lock.
+    pub is_leaderless: bool,
+    pub is_paused: bool,
+    pub is_synchronous: bool,
+    /// Set if commits wait while there is no synchronous standby.
+    pub is_strict: bool,
+    pub members: Vec<Member>,
+}
+
+/// The state of a member's server.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum MemberState {
+    /// It takes writes, or leads a standby cluster.
+    Primary,
+    Replica,
+    /// It has no container, or Patroni says that PostgreSQL does not run.
+    Down,
+    #[default]
+    Unknown,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
+pub struct Member {
+    /// `None` for a member that runs elsewhere.
+    pub service: Option<ServiceId>,
+    /// The name of its service within the stack, else Patroni's.
+    pub title: String,
+    /// Patroni's name for it.
+    pub name: Option<String>,
+    /// Its task, if that has a container.
+    pub task: Option<String>,
+    pub node: Option<NodeId>,
+    pub state: MemberState,
+    /// The time of the log line that shows its state, if nothing better does.
+    pub logged: Option<Time>,
+    /// The last time at which its log calls it the leader.
+    pub led: Option<Time>,
+    pub holds_lock: bool,
+    /// Whether its upstream server lists it as streaming; `None` if that did not answer.
+    pub streams: Option<bool>,
+    /// The position in the WAL that it has written, or has received and replayed.
+    pub position: Option<u64>,
+    /// The bytes by which it is behind the primary.
+    pub lag: Option<u64>,
+    pub is_synchronous: bool,
+    pub is_nofailover: bool,
+    /// Set if it has replayed WAL that the primary's history does not have.
+    pub has_diverged: bool,
+}
+
+impl Survey {
+    pub fn find(&self, service: &ServiceId) -> Option<(&PatroniCluster, &Member)> {
+        self.clusters.iter().find_map(|cluster| Some((cluster, cluster.member(service)?)))
+    }
+
+    pub(crate) fn members(&self) -> impl Iterator<Item = &Member> {
+        self.clusters.iter().flat_map(|cluster| &cluster.members)
+    }
+
+    /// Returns whether a later look at the logs leaves these answers plausible: the same tasks, and the same primary.
+    pub(crate) fn agrees_with(&self, logs: &Self) -> bool {
+        logs.members().all(|now| {
+            let then = now.service.as_ref().and_then(|service| self.find(service));
+            then.is_some_and(|(_, then)| {
+                then.task == now.task && (now.state == MemberState::Unknown || then.is_primary() == now.is_primary())
+            })
+        })
+    }
+}
+
+impl PatroniCluster {
+    pub(crate) fn member(&self, service: &ServiceId) -> Option<&Member> {
+        self.members.iter().find(|member| member.is(service))
+    }
+
+    pub fn primary(&self) -> Option<&Member> {
+        self.members.iter().find(|member| member.is_primary())
+    }
+
+    /// Returns why a member needs attention although its task may run.
+    pub(crate) fn trouble(&self, member: &Member) -> Option<String> {
+        if self.is_leaderless {
+            return Some("the cluster has no primary".to_owned());
+        }
+        let is_down = self.has_answered && member.state == MemberState::Down;
+        (is_down || member.streams == Some(false)).then(|| member.describe())
+    }
+}
+
+impl Member {
+    pub(crate) fn is(&self, service: &ServiceId) -> bool {
+        self.service.as_ref() == Some(service)
+    }
+
+    pub(crate) fn is_primary(&self) -> bool {
+        self.state == MemberState::Primary
+    }
+
+    /// Returns whether it is the primary, or streams.
+    pub(crate) fn works(&self) -> bool {
+        self.is_primary() || self.streams == Some(true)
+    }
+
+    /// Returns the word for its role.
+    pub fn role(&self) -> &'static str {
+        match self.state {
+            MemberState::Primary => "primary",
+            MemberState::Replica => "replica",
+            MemberState::Down | MemberState::Unknown => "unknown",
+        }
+    }
+
+    /// Describes role, replication and lag: `replica, streams, lag 0 B`.
+    pub fn describe(&self) -> String {
+        let role = match self.state {
+            MemberState::Primary => return "primary".to_owned(),
+            MemberState::Down => return "PostgreSQL does not run".to_owned(),
+            MemberState::Unknown => "role unknown",
+            MemberState::Replica if self.is_synchronous => "synchronous replica",
+            MemberState::Replica => "replica",
+        };
+        let stream = match self.streams {
+            Some(true) => ", streams",
+            Some(false) if self.has_diverged => ", has diverged",
+            Some(false) => ", does not stream",
+            None if self.state == MemberState::Unknown => "",
+            None => ", streaming unknown",
+        };
+        format!("{role}{stream}{}", self.lag.map(|lag| format!(", lag {}", size(lag))).unwrap_or_default())
+    }
+}

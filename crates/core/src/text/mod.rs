@@ -1,0 +1,9 @@
+//! Text that comes from outside, and text that is written for people.
+
+pub mod fuzzy;
+pub mod name_list;
+pub mod problem;
+pub mod redacted;
+pub mod sanitize;
+pub mod saved_text;
+pub mod size;

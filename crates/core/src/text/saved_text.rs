@@ -1,0 +1,148 @@
+//! Text as editors and shells save it, and the size limit of each kind of file.
+
+use crate::text::size::size;
+
+/// A kind of file that people give to pinnace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileKind {
+    /// The configuration, a keymap, a theme or a contract.
+    Configuration,
+    /// A pin document, or the spec of a database that is converted to one.
+    Pins,
+    /// The complete spec of a database.
+    Spec,
+    Plan,
+    StackFile,
+    VersionManifest,
+    /// Docker's `config.json`, or the description of a context.
+    Docker,
+    /// Certificates or a key, in PEM.
+    Certificates,
+    Recording,
+    /// A world for the simulator.
+    Scenario,
+}
+
+impl FileKind {
+    /// All kinds, with their names in the manual.
+    pub const ALL: [(Self, &'static str); 10] = [
+        (Self::Configuration, "configuration, keymap, theme, contract"),
+        (Self::Pins, "pins"),
+        (Self::Spec, "spec of a database"),
+        (Self::Plan, "saved plan"),
+        (Self::StackFile, "stack file"),
+        (Self::VersionManifest, "version manifest"),
+        (Self::Docker, "Docker's `config.json` and contexts"),
+        (Self::Certificates, "certificates, keys and trusted roots"),
+        (Self::Recording, "recording"),
+        (Self::Scenario, "world for `sim`"),
+    ];
+
+    /// Returns the largest file that is read, in bytes. Parsed JSON can take a hundred times its size.
+    pub const fn limit(self) -> u64 {
+        match self {
+            Self::Configuration | Self::Pins => 1_000_000,
+            Self::Spec | Self::StackFile | Self::Docker | Self::Certificates | Self::Scenario => 4_000_000,
+            Self::VersionManifest => 4_200_000,
+            Self::Plan => 8_000_000,
+            Self::Recording => 400_000_000,
+        }
+    }
+
+    /// Says that a file is beyond the limit.
+    pub fn too_large(self) -> String {
+        format!("it is larger than {}", size(self.limit()))
+    }
+}
+
+/// Decodes UTF-8 or UTF-16, with or without a byte order mark, and ends each line with a line feed alone.
+///
+/// # Errors
+/// Where the bytes are neither, as a clause.
+pub fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    decode_exactly(bytes).map(|(text, _)| tidy(text))
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Encoding(Option<fn(u16) -> [u8; 2]>);
+
+impl Encoding {
+    pub fn encode(self, text: &str) -> Vec<u8> {
+        self.0.map_or_else(|| text.as_bytes().to_vec(), |bytes| text.encode_utf16().flat_map(bytes).collect())
+    }
+}
+
+/// Decodes like [`decode`], but keeps the mark and the line ends, so that the text can be written back.
+///
+/// # Errors
+/// Where the bytes are no text.
+pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
+    // Each format that pinnace reads begins with a character of ASCII, so a zero beside it shows UTF-16.
+    Ok(match bytes[..] {
+        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => return Err("it is UTF-32: save it as UTF-8".to_owned()),
+        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => (utf16(&bytes, u16::from_le_bytes)?, Encoding(Some(u16::to_le_bytes))),
+        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => (utf16(&bytes, u16::from_be_bytes)?, Encoding(Some(u16::to_be_bytes))),
+        _ => String::from_utf8(bytes).map(|text| (text, Encoding(None))).map_err(|error| {
+            let good = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+            not_text(good.split(|byte| *byte == b'\n').count(), "UTF-8")
+        })?,
+    })
+}
+
+/// Decodes like [`decode`], but replaces what is not UTF-8.
+pub fn decode_lossy(bytes: Vec<u8>) -> String {
+    if bytes.iter().take(4).any(|byte| *byte == 0) {
+        return decode(bytes).unwrap_or_default();
+    }
+    tidy(String::from_utf8(bytes).unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()))
+}
+
+fn tidy(mut text: String) -> String {
+    text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
+    match (text.contains('\r'), text.contains('\n')) {
+        (false, _) => text,
+        (true, true) => text.replace("\r\n", "\n"),
+        (true, false) => text.replace('\r', "\n"),
+    }
+}
+
+fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
+    let (pairs, rest) = bytes.as_chunks();
+    let mut text = String::with_capacity(pairs.len());
+    let broken = |text: &str| not_text(text.split('\n').count(), "UTF-16");
+    for decoded in char::decode_utf16(pairs.iter().copied().map(unit)) {
+        text.push(decoded.map_err(|_| broken(&text))?);
+    }
+    if rest.is_empty() { Ok(text) } else { Err(broken(&text)) }
+}
+
+fn not_text(line: usize, encoding: &str) -> String {
+    format!("it is not {encoding} text in line {line}: save it as UTF-8")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_usual_way_to_save_gives_the_same_text() {
+        let clean = "a = \"ü😀\"\n\nb = 1\n";
+        for ends in ["\n", "\r\n", "\r"] {
+            for mark in ["", "\u{feff}"] {
+                let text = format!("{mark}{}", clean.replace('\n', ends));
+                let wide = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect::<Vec<_>>();
+                for bytes in [text.clone().into_bytes(), wide(u16::to_le_bytes), wide(u16::to_be_bytes)] {
+                    assert_eq!(decode(bytes).as_deref(), Ok(clean), "{text:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn other_bytes_are_refused_with_their_line() {
+        let refused = |bytes: &[u8]| decode(bytes.to_vec()).unwrap_err();
+        assert_eq!(refused(b"a\n# gr\xfcn\n"), "it is not UTF-8 text in line 2: save it as UTF-8");
+        assert_eq!(refused(b"\xff\xfea\0\n\0b"), "it is not UTF-16 text in line 2: save it as UTF-8");
+        assert_eq!(refused(b"\xff\xfe\0\0a\0\0\0"), "it is UTF-32: save it as UTF-8");
+    }
+}
