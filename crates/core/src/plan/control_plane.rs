@@ -27,7 +27,7 @@ enum Part {
 
 /// What a part is to have.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Wish {
+struct PartTarget {
     /// The image in the spec; `None` leaves it to the manifest.
     pin: Option<String>,
     /// The image that its services are expected to run then.
@@ -59,81 +59,56 @@ fn bare(image: &str) -> &str {
 
 impl<'a> Planner<'a> {
     /// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
-    pub(super) fn ask_control_plane(&mut self, goal: &Goal) {
+    pub(super) fn ask_control_plane(&mut self, goal: &Goal) -> Result<(), Problem> {
         let none = BTreeSet::new();
-        let by_setting =
-            self.facts.control_plane().filter(|one| one.is_default && self.group.kind == GroupKind::Database);
-        let is_chosen = self.options.via.map_or(by_setting.is_some(), |via| via == Via::ControlPlane);
+        let is_database = self.group.kind == GroupKind::Database;
+        let by_setting = is_database && self.facts.control_plane().is_some_and(|setting| setting.is_default);
+        let is_chosen = self.options.via.map_or(by_setting, |via| via == Via::ControlPlane);
         let named = match goal {
             Goal::Permanent { .. } => Some(&none),
             Goal::Pins { set, .. } if is_chosen => Some(set),
             _ if self.options.via == Some(Via::ControlPlane) => {
-                let why = "only an edit of the pins goes through the control plane";
-                return self.refuse(Problem::new(
-                    why,
-                    "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last",
-                ));
+                let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last";
+                return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
             }
             _ => None,
         };
-        let query = self
-            .world
-            .database_query(self.group, Effort::Plan, self.facts)
-            .filter(|_| self.group.kind == GroupKind::Database);
-        let Some(mut query) = query else {
-            let why = if self.group.kind == GroupKind::Database {
-                "no control plane is known"
-            } else {
-                "it is no database of pgEdge"
-            };
-            let hint = format!("name its control plane in `[[control_plane]]` of the configuration; {DIRECT}");
-            return named.into_iter().for_each(|_| self.refuse(Problem::new(why, &hint)));
+        let mut query = match self.world.database_query(self.group, Effort::Plan, self.facts) {
+            Some(query) if is_database => query,
+            _ if named.is_none() => return Ok(()),
+            _ => {
+                let why = if is_database { "no control plane is known" } else { "it is no database of pgEdge" };
+                let hint = format!("name its control plane in `[[control_plane]]` of the configuration; {DIRECT}");
+                return Err(Problem::new(why, hint));
+            }
         };
-        let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return };
-        let of_setting = || self.facts.control_plane()?.spec_file(&self.group.name);
-        *spec_file = self.options.spec_file.clone().or_else(of_setting).filter(|_| named.is_some());
+        let Respondent::ControlPlane { service, spec_file } = &mut query.to else { return Ok(()) };
+        let of_setting = self.facts.control_plane().and_then(|setting| setting.spec_file(&self.group.name));
+        *spec_file = if named.is_some() { self.options.spec_file.clone().or(of_setting) } else { None };
         let (service, spec_file) = (service.clone(), spec_file.clone());
         let managed = match self.report(query) {
             Some(DatabaseReport::Managed(managed)) => managed,
-            Some(DatabaseReport::Silent(why)) if named.is_some() => return self.refuse(Problem::new(why, DIRECT)),
-            _ => return,
+            Some(DatabaseReport::Silent(why)) if named.is_some() => return Err(Problem::new(why, DIRECT)),
+            _ => return Ok(()),
         };
         self.managed = Some(managed);
         if let Some(activity) = managed.activity() {
             let severity = if named.is_some() { Severity::Error } else { Severity::Warning };
-            let finding = Finding::new(severity, Code::ControlPlaneBusy, self.group.to_string(), activity);
-            self.findings
-                .push(finding.hint("wait for its end: it replaces the specs of the services, and undoes what differs"));
+            let hint = "wait for its end: it replaces the specs of the services, and undoes what differs";
+            self.raise(severity, Code::ControlPlaneBusy, activity, hint);
         }
-        let Some(named) = named else { return };
+        let Some(named) = named else { return Ok(()) };
         let (before, after) = (managed.layout.clone(), managed.layout.clone());
         let database = self.group.name.clone();
-        let request =
+        let mut request =
             Delegation { database, service, before, after, rest: managed.rest.clone(), upgrade: None, spec_file };
         let edit =
             PinEdit { before: Self::doc(self.pins_before.as_ref()), after: Self::doc(self.pins_after.as_ref()), named };
-        if let Err(problem) = self.delegate(managed, &edit, request) {
-            self.refuse(problem);
-        }
-    }
 
-    fn refuse(&mut self, Problem { why, hint }: Problem) {
-        self.findings
-            .push(Finding::new(Severity::Error, Code::ControlPlaneRefuses, self.group.to_string(), why).hint(hint));
-    }
-
-    /// Replaces the steps by those that the control plane takes: one request for each db node, unless it upgrades.
-    fn delegate(
-        &mut self,
-        managed: &ManagedDatabase,
-        edit: &PinEdit<'_>,
-        mut request: Delegation,
-    ) -> Result<(), Problem> {
+        // The steps become those that the control plane takes: one request for each db node, unless it upgrades.
         if !managed.takes_images() {
-            return Err(Problem::new(
-                format!("control plane {} ignores images in a spec: that needs 0.10", managed.version),
-                DIRECT,
-            ));
+            let why = format!("control plane {} ignores images in a spec: that needs 0.10", managed.version);
+            return Err(Problem::new(why, DIRECT));
         }
         self.want(FactQuery::Versions);
         if !self.wants.is_empty() {
@@ -142,25 +117,26 @@ impl<'a> Planner<'a> {
         if self.steps.iter().any(|step| step.action == StepAction::Blocked) {
             return Err(Problem::new("the spec is not changed in part", "mend the other errors first"));
         }
-        let shared = self.shared_pin(&managed.layout, edit);
-        let wishes = self.wishes(&managed.layout, edit, shared.as_deref())?;
+        let shared = self.shared_pin(&managed.layout, &edit);
+        let targets = self.part_targets(&managed.layout, &edit, shared.as_deref())?;
         let order: Vec<Part> =
             self.options.order.iter().filter_map(|id| part_of(self.world.services.get(id)?)).collect();
-        let mut requests = requests(&managed.layout, (&wishes, &order), shared, &edit.after);
+        let mut requests = requests(&managed.layout, &targets, &order, shared, &edit.after);
         if let Some((_, last)) = requests.last().cloned() {
             check_versions(managed, &last)?;
-            request.upgrade = self.completes(managed, &wishes)?;
+            request.upgrade = self.completes(managed, &targets)?;
             if request.upgrade.is_some() {
                 let mut after = managed.layout.clone();
                 after.postgres_version = last.postgres_version;
-                requests = vec![(wishes.keys().filter(|part| matches!(part, Part::Node(_))).cloned().collect(), after)];
+                requests =
+                    vec![(targets.keys().filter(|part| matches!(part, Part::Node(_))).cloned().collect(), after)];
             }
         }
         let planned = std::mem::take(&mut self.steps);
         for (parts, after) in requests {
             request.before = std::mem::replace(&mut request.after, after);
             for part in &parts {
-                let image = request.upgrade.as_ref().unwrap_or(&wishes[part].runs);
+                let image = request.upgrade.as_ref().unwrap_or(&targets[part].runs);
                 for service in self.world.members(self.group).filter(|service| part_of(service).as_ref() == Some(part))
                 {
                     let reasons = planned.iter().find(|step| step.is_on(&service.id)).map(|step| step.reasons.clone());
@@ -168,28 +144,26 @@ impl<'a> Planner<'a> {
                 }
             }
         }
-        self.note_others(&wishes);
+        self.note_others(&targets);
         if self.steps.is_empty() {
-            let message = "the control plane's spec has these images already";
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
+            self.raise(Severity::Info, Code::NothingToDo, "the control plane's spec has these images already", "");
         }
         Ok(())
     }
 
     /// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
-    fn note_others(&mut self, wishes: &BTreeMap<Part, Wish>) {
-        let differs = |service: &&Service| {
-            let is_unpinned =
-                part_of(service).and_then(|part| wishes.get(&part)).is_some_and(|wish| wish.pin.is_none());
-            let places = &service.places;
-            places.platforms.value.is_some()
-                || places.force_count() > 0
-                || (is_unpinned && digest_of(service.image()).is_some())
-        };
-        let others =
-            self.world.members(self.group).filter(|service| self.steps.iter().all(|step| !step.is_on(&service.id)));
-        let names: BTreeSet<String> =
-            others.filter(|service| part_of(service).is_some()).filter(differs).map(member_of).collect();
+    fn note_others(&mut self, targets: &BTreeMap<Part, PartTarget>) {
+        let mut names = BTreeSet::new();
+        for service in self.world.members(self.group) {
+            let Some(part) = part_of(service) else { continue };
+            let is_unpinned = targets.get(&part).is_some_and(|target| target.pin.is_none());
+            let differs = service.places.platforms.value.is_some()
+                || service.places.force_count() > 0
+                || (is_unpinned && digest_of(service.image()).is_some());
+            if differs && !self.steps.iter().any(|step| step.is_on(&service.id)) {
+                names.insert(member_of(service));
+            }
+        }
         if !names.is_empty() && !self.steps.is_empty() {
             let message = "it may restart these too: their services have a digest, platforms or a force counter that its spec lacks";
             let finding =
@@ -207,19 +181,19 @@ impl<'a> Planner<'a> {
     /// Returns the pin that the spec's database is to have.
     fn shared_pin(&self, layout: &ImageLayout, edit: &PinEdit<'_>) -> Option<String> {
         let Some(pin) = edit.after.pins.get(&PinScope::Group) else {
-            return layout.image.clone().filter(|_| !edit.clears(&PinScope::Group));
+            return if edit.clears(&PinScope::Group) { None } else { layout.image.clone() };
         };
         let mut images = self.world.members(self.group).map(|service| self.planned_image(service));
         (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
     }
 
-    fn wishes(
+    fn part_targets(
         &self,
         layout: &ImageLayout,
         edit: &PinEdit<'_>,
         shared: Option<&str>,
-    ) -> Result<BTreeMap<Part, Wish>, Problem> {
-        let mut wishes = BTreeMap::new();
+    ) -> Result<BTreeMap<Part, PartTarget>, Problem> {
+        let mut targets = BTreeMap::new();
         for service in self.world.members(self.group) {
             let is_planned = self.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active());
             let is_in_spec = |part: &Part| match part {
@@ -232,8 +206,8 @@ impl<'a> Planner<'a> {
                 }
                 continue;
             };
-            let wish = self.wish_of(service, layout, edit, shared.filter(|_| is_postgres(service)))?;
-            if wishes.insert(part, wish.clone()).is_some_and(|other: Wish| other.pin != wish.pin) {
+            let target = self.target_of(service, layout, edit, if is_postgres(service) { shared } else { None })?;
+            if targets.insert(part, target.clone()).is_some_and(|other: PartTarget| other.pin != target.pin) {
                 let why = format!(
                     "the instances of {} would have different images, and the spec has one",
                     member_of(service)
@@ -241,16 +215,16 @@ impl<'a> Planner<'a> {
                 return Err(Problem::new(why, "pin the db node instead of its services"));
             }
         }
-        Ok(wishes)
+        Ok(targets)
     }
 
-    fn wish_of(
+    fn target_of(
         &self,
         service: &'a Service,
         layout: &ImageLayout,
         edit: &PinEdit<'_>,
         shared: Option<&str>,
-    ) -> Result<Wish, Problem> {
+    ) -> Result<PartTarget, Problem> {
         let (planned, stored) = (self.planned_image(service), layout.pin(service));
         let manifest = image_of_manifest(self.group, &edit.after, service, self.world, self.facts);
         let keys = pins::keys_of(self.group, service);
@@ -278,21 +252,21 @@ impl<'a> Planner<'a> {
             None => service.image().to_owned(),
         };
         let is_changed = !pins::means(&runs, service.image());
-        Ok(Wish { pin: pin.map(str::to_owned), runs, is_changed })
+        Ok(PartTarget { pin: pin.map(str::to_owned), runs, is_changed })
     }
 
     /// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
     fn completes(
         &mut self,
         managed: &ManagedDatabase,
-        wishes: &BTreeMap<Part, Wish>,
+        targets: &BTreeMap<Part, PartTarget>,
     ) -> Result<Option<String>, Problem> {
         let layout = &managed.layout;
         let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
         let fits = |image: &&String| {
-            wishes.iter().all(|(part, wish)| match part {
-                Part::Node(_) => bare(&wish.runs) == *image,
-                Part::Service(id) => wish.pin == layout.services[id],
+            targets.iter().all(|(part, target)| match part {
+                Part::Node(_) => bare(&target.runs) == *image,
+                Part::Service(id) => target.pin == layout.services[id],
             })
         };
         let hint = format!(
@@ -300,23 +274,24 @@ impl<'a> Planner<'a> {
         );
         match &managed.completion {
             _ if managed.losses.is_empty() => Ok(None),
-            Some(Ok(taken)) => {
-                let has_gap = taken.iter().any(|one| one.starts_with("no secret"));
-                let severity = if has_gap { Severity::Warning } else { Severity::Info };
-                let message = format!("takes from the file: {}", taken.join("; "));
-                let finding = Finding::new(severity, Code::SpecFromFile, self.group.to_string(), message);
-                self.findings.push(finding.hint(if has_gap {
-                    "a secret that the file lacks is lost: make sure that there is none"
+            Some(Ok(completion)) => {
+                let (severity, hint) = if completion.lacks_secrets {
+                    (Severity::Warning, "a secret that the file lacks is lost: make sure that there is none")
                 } else {
-                    ""
-                }));
+                    (Severity::Info, "")
+                };
+                let message = format!("takes from the file: {}", completion.taken.join("; "));
+                self.raise(severity, Code::SpecFromFile, message, hint);
                 Ok(None)
             }
             Some(Err(why)) => Err(Problem::new(format!("the spec file does not serve: {why}"), hint)),
-            None => managed.upgrades.iter().find(fits).filter(|_| is_plain).cloned().map(Some).ok_or_else(|| {
+            None => {
+                if is_plain && let Some(image) = managed.upgrades.iter().find(fits) {
+                    return Ok(Some(image.clone()));
+                }
                 let why = "an update replaces the whole spec, and the control plane does not give back";
-                Problem::new(format!("{why} {}", managed.losses.join(", ")), hint)
-            }),
+                Err(Problem::new(format!("{why} {}", managed.losses.join(", ")), hint))
+            }
         }
     }
 
@@ -343,15 +318,6 @@ impl<'a> Planner<'a> {
             ..Step::new(&service.name, StepAction::Update, StepKind::Image(step))
         });
     }
-
-    /// Adapts the findings to steps that the control plane takes: its pins last, and each request builds on the one before.
-    pub(super) fn review_delegated(&mut self) {
-        if self.steps.iter().any(|step| step.via.is_some()) {
-            self.findings.retain(|finding| !finding.is(Code::WillBeOverwritten));
-            let errors = self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error);
-            errors.for_each(|finding| finding.services.clear());
-        }
-    }
 }
 
 fn part_of(service: &Service) -> Option<Part> {
@@ -366,32 +332,33 @@ fn part_of(service: &Service) -> Option<Part> {
 /// their images, and the last sets the database's pin.
 fn requests(
     now: &ImageLayout,
-    (wishes, order): (&BTreeMap<Part, Wish>, &[Part]),
+    targets: &BTreeMap<Part, PartTarget>,
+    order: &[Part],
     shared: Option<String>,
     doc: &PinDoc,
 ) -> Vec<(Vec<Part>, ImageLayout)> {
-    let grant = |layout: &mut ImageLayout, part: &Part| {
-        let wish = &wishes[part];
+    let apply = |layout: &mut ImageLayout, part: &Part| {
+        let target = &targets[part];
         match part {
             Part::Node(name) => {
-                let asked = doc.postgres_version.clone().filter(|_| wish.is_changed);
-                let version = tag(&wish.runs).map(|tag| tag.postgres.to_string()).or(asked);
-                layout.set_node(name, wish.pin.as_deref(), version.as_deref().unwrap_or(now.of_node(name).1));
+                let asked = if target.is_changed { doc.postgres_version.clone() } else { None };
+                let version = tag(&target.runs).map(|tag| tag.postgres.to_string()).or(asked);
+                layout.set_node(name, target.pin.as_deref(), version.as_deref().unwrap_or(now.of_node(name).1));
             }
-            Part::Service(id) => drop(layout.services.insert(id.clone(), wish.pin.clone())),
+            Part::Service(id) => drop(layout.services.insert(id.clone(), target.pin.clone())),
         }
     };
     let differs = |part: &&Part| {
         let mut layout = now.clone();
-        grant(&mut layout, part);
-        wishes[*part].is_changed || !layout.means_as(now)
+        apply(&mut layout, part);
+        targets[*part].is_changed || !layout.means_as(now)
     };
     let (mut changed, kept): (Vec<&Part>, Vec<&Part>) =
-        wishes.keys().filter(differs).partition(|part| wishes[*part].is_changed);
+        targets.keys().filter(differs).partition(|part| targets[*part].is_changed);
     changed.sort_by_key(|part| order.iter().position(|first| first == *part).unwrap_or(order.len()));
     let mut batches: Vec<Vec<Part>> = changed.into_iter().map(|part| vec![part.clone()]).collect();
     if batches.is_empty() && (!kept.is_empty() || shared != now.image) {
-        batches.push(if kept.is_empty() { wishes.keys().take(1).cloned().collect() } else { Vec::new() });
+        batches.push(if kept.is_empty() { targets.keys().take(1).cloned().collect() } else { Vec::new() });
     }
     if let Some(first) = batches.first_mut() {
         first.extend(kept.into_iter().cloned());
@@ -400,7 +367,7 @@ fn requests(
     let mut requests = Vec::new();
     for parts in batches {
         for part in &parts {
-            grant(&mut layout, part);
+            apply(&mut layout, part);
         }
         requests.push((parts, layout.clone()));
     }

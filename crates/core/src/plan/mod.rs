@@ -3,6 +3,7 @@
 //! `plan` is total and pure: equal inputs give an equal plan. Missing information comes back as
 //! [`FactQuery`](crate::image::registry::FactQuery)s; a draft with wants cannot be applied.
 
+mod blocking;
 mod brief;
 pub mod check;
 mod concurrent_changes;
@@ -20,10 +21,12 @@ mod patroni;
 mod planner;
 mod precautions;
 mod saved;
+mod step_checks;
 mod steps;
 mod stored;
 mod summary;
 
+pub use blocking::GUESSES;
 pub use concurrent_changes::{Interference, may_touch};
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
@@ -34,7 +37,7 @@ pub use options::{
     CareOptions, CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via,
     forbids_start_first, needs_stop_first,
 };
-pub use planner::{GUESSES, PlanDraft, plan};
+pub use planner::{PlanDraft, plan};
 pub use precautions::forbids_canary;
 pub use saved::{SavedPlan, SavedPlanError};
 pub use steps::image::care::{Canary, Pull};
@@ -51,7 +54,7 @@ pub use steps::remark::Remark;
 pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::scale::judge::assess_scale;
 pub use steps::scale::planning::forbids_scaling;
-pub use steps::scale::{Replicas, ScaleStep, counted as counted_replicas};
+pub use steps::scale::{Replicas, ScaleStep, counted_replicas};
 pub use steps::unknown::UnknownStep;
 pub use steps::{
     CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction, StepKind,

@@ -6,20 +6,20 @@ use super::concurrent_changes::{Interference, may_touch, touched_services};
 use super::duration::estimate;
 use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, PlanOptions, Step, StepAction, identity};
 use crate::history::{evidence, failed_here};
+use crate::image::ImageRef;
 use crate::image::registry::{FactQuery, Facts};
-use crate::image::{ImageRef, same};
-use crate::journal::{RECORD_LIMIT, TAGGED_VERSION};
+use crate::journal::{ChangeSlot, RECORD_LIMIT, TAGGED_VERSION};
 use crate::pins;
-use crate::pins::{PinDoc, PinScope, effective};
+use crate::pins::PinDoc;
 use crate::plan::check;
 use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::plan::check::{data_step, removed_secrets};
-use crate::plan::finding::{Code, Finding, Guess, Severity, gathered};
+use crate::plan::finding::{Code, Finding, Severity, gathered};
 use crate::plan::{ImageRecord, ImageStep};
 use crate::swarm::databases::control_plane::ManagedDatabase;
 use crate::swarm::id::ServiceId;
 use crate::swarm::world::World;
-use crate::swarm::{Database, GroupKey, GroupKind, Service, member_of};
+use crate::swarm::{EditableFields, GroupKey, GroupKind, Service, member_of};
+use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -53,22 +53,24 @@ impl Plan {
 /// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
 /// displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
-    let mut work = Planner::new(goal, options, world, facts, now);
-    work.end_hold(matches!(goal, Goal::Back { .. }));
+    let mut planner = Planner::new(goal, options, world, facts, now);
+    planner.end_hold(matches!(goal, Goal::Back { .. }));
     match goal {
         Goal::Back { group, scope, to: None }
-            if work.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
-        Goal::Pins { text, set, .. } => work.pins(text, set),
-        Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => work.nodes_back(to.as_ref()),
-        Goal::Back { scope, to, .. } => work.back(scope, to.as_ref()),
-        Goal::Redeploy { scope, by, .. } => work.again(scope, *by),
-        Goal::Drift { scope, how, .. } => work.settle(scope, *how),
-        Goal::Nodes { nodes, action, .. } => work.nodes(nodes, *action),
-        Goal::Scale { replicas, .. } => work.scale(replicas),
+            if planner.ends_hold.as_ref().is_some_and(|hold| hold.is_all_of(world, group, scope)) => {}
+        Goal::Pins { text, set, .. } => planner.pins(text, set),
+        Goal::Back { group, to, .. } if group.kind == GroupKind::Nodes => planner.nodes_back(to.as_ref()),
+        Goal::Back { scope, to, .. } => planner.back(scope, to.as_ref()),
+        Goal::Redeploy { scope, by, .. } => planner.redeploy(scope, *by),
+        Goal::Drift { scope, how, .. } => planner.resolve_drift(scope, *how),
+        Goal::Nodes { nodes, action, .. } => planner.nodes(nodes, *action),
+        Goal::Scale { replicas, .. } => planner.scale(replicas),
         Goal::Permanent { .. } => {}
     }
-    work.ask_control_plane(goal);
-    work.finish()
+    if let Err(problem) = planner.ask_control_plane(goal) {
+        planner.raise(Severity::Error, Code::ControlPlaneRefuses, problem.why, &problem.hint);
+    }
+    planner.finish()
 }
 
 /// The planner's state while it makes a plan.
@@ -88,6 +90,8 @@ pub(super) struct Planner<'a> {
     pub(super) pins_after: Option<String>,
     /// The services that a rollback gives another template or pace, as they are then.
     pub(super) projected: BTreeMap<ServiceId, Service>,
+    /// The image, platforms and force counter that each service gets from its step.
+    pub(super) targets: BTreeMap<ServiceId, EditableFields>,
     /// The names in the operator's choice of parts that were found.
     pub(super) used_choices: BTreeSet<String>,
     /// What the control plane says of the group.
@@ -109,7 +113,7 @@ impl<'a> Planner<'a> {
             Goal::Scale { .. } => PlanKind::Scale,
         };
         let group = goal.group();
-        let mut work = Self {
+        let mut planner = Self {
             group,
             options,
             world,
@@ -123,6 +127,7 @@ impl<'a> Planner<'a> {
             pins_before: None,
             pins_after: None,
             projected: BTreeMap::new(),
+            targets: BTreeMap::new(),
             used_choices: BTreeSet::new(),
             managed: None,
             ends_hold: None,
@@ -131,22 +136,21 @@ impl<'a> Planner<'a> {
         match world.journal_fault() {
             Some(fault) => {
                 let message = format!("changes and pins are not known: {}", clean(&fault.why));
-                let finding = Finding::new(Severity::Error, Code::JournalUnreadable, group.to_string(), message);
-                work.findings.push(finding.hint(clean(&fault.hint)));
+                planner.raise(Severity::Error, Code::JournalUnreadable, message, &clean(&fault.hint));
             }
-            None if !world.knows_journal() => work.want(FactQuery::Journal),
+            None if !world.knows_journal() => planner.want(FactQuery::Journal),
             None => {}
         }
         if kind == PlanKind::Nodes {
-            return work;
+            return planner;
         }
         match world.history(group).pins() {
-            Ok(text) => work.pins_before = text.map(str::to_owned),
-            Err(change) => work.want(FactQuery::Record(change.to_owned())),
+            Ok(text) => planner.pins_before = text.map(str::to_owned),
+            Err(change) => planner.want(FactQuery::Record(change.to_owned())),
         }
-        work.pins_after.clone_from(&work.pins_before);
-        work.note_unreadable_pins();
-        work
+        planner.pins_after.clone_from(&planner.pins_before);
+        planner.note_unreadable_pins();
+        planner
     }
 
     /// Warns if the pins in force cannot be read: the plan then starts from none.
@@ -155,73 +159,33 @@ impl<'a> Planner<'a> {
         let Some(entry) = history.in_force().filter(|entry| entry.record.is_none() && history.is_gone(entry)) else {
             return;
         };
-        let services = self.world.members(self.group).map(|service| service.name.clone());
-        let unknown = |severity, message: String, hint: String| {
-            Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint).on(services)
+        let unreadable = history.unreadable(entry);
+        let problem = match unreadable {
+            Some(record) => format!("cannot be read (config {}: {})", clean(&record.config), clean(&record.why)),
+            None => "does not exist".to_owned(),
         };
-        let Some(record) = history.unreadable(entry) else {
-            let message = format!(
-                "the pins in force are not known: the record of change {} does not exist",
-                clean(&entry.slot.change)
-            );
-            let hint =
-                "the plan starts without pins; `pinnace journal repair` writes the record again if this machine has it";
-            self.findings.push(unknown(Severity::Warning, message, hint.to_owned()));
-            return;
-        };
-        let message = format!(
-            "the pins in force are not known: the record of change {} cannot be read (config {}: {})",
-            clean(&entry.slot.change),
-            clean(&record.config),
-            clean(&record.why)
-        );
-        let hint = if record.is_newer {
-            "update this pinnace: it does not touch the entries of a newer one".to_owned()
-        } else {
-            format!(
-                "the plan starts without pins; `pinnace journal repair` shows what can be done; `docker config rm {}` removes the record",
+        let repair = "the plan starts without pins; `pinnace journal repair`";
+        let hint = match unreadable {
+            Some(record) if record.is_newer => {
+                "update this pinnace: it does not touch the entries of a newer one".to_owned()
+            }
+            Some(record) => format!(
+                "{repair} shows what can be done; `docker config rm {}` removes the record",
                 clean(&record.config)
-            )
+            ),
+            None => format!("{repair} writes the record again if this machine has it"),
         };
         // Edited pins would replace pins that nobody could read; a way back must not wait for that.
-        let severity = if self.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
-        self.findings.push(unknown(severity, message, hint));
+        let severity =
+            if unreadable.is_some() && self.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
+        let change = clean(&entry.slot.change);
+        let message = format!("the pins in force are not known: the record of change {change} {problem}");
+        let finding = Finding::new(severity, Code::RecordUnreadable, self.group.to_string(), message).hint(hint);
+        self.findings.push(finding.on(self.world.members(self.group).map(|service| service.name.clone())));
     }
 
     pub(super) fn doc(text: Option<&String>) -> PinDoc {
         text.map(|text| pins::read(text)).unwrap_or_default()
-    }
-
-    /// Plans the services whose effective pin differs between the edited document and the one in force.
-    fn pins(&mut self, text: &str, set: &BTreeSet<PinScope>) {
-        let before = Self::doc(self.pins_before.as_ref());
-        let after = pins::read(text);
-        if !before.means_as(&after) {
-            self.pins_after = Some(text.to_owned());
-        }
-        let mut touched = BTreeSet::new();
-        for service in self.world.members(self.group) {
-            let is_set = after.effective(self.group, service).is_some_and(|(key, _)| set.contains(key));
-            if !is_set && says(&before, self.group, service) == says(&after, self.group, service) {
-                continue;
-            }
-            touched.insert(service.name.clone());
-            let effective = effective(self.group, &after, &before, service, self.world, self.facts);
-            let floating = after.rules_for(self.group, service).floating.unwrap_or(false);
-            self.wish(service, &effective, floating);
-        }
-        if !touched.is_empty() {
-            self.wants.extend(check::queries(self.group, &after, self.world, self.facts));
-        }
-        let beside = !before.same_beside(&after);
-        let changed = |key: &pins::PinScope| beside || before.pins.get(key) != after.pins.get(key);
-        let placed = check::document(self.group, &after, self.world, self.facts);
-        let relevant = placed.into_iter().filter(|placed| {
-            let of_touched = placed.finding.services.iter().any(|service| touched.contains(service));
-            of_touched || placed.key.as_ref().is_none_or(changed)
-        });
-        self.findings.extend(relevant.map(|placed| placed.finding));
-        self.findings.extend(pins::edit_findings(self.group, &before, &after, set, self.world));
     }
 
     /// Makes the plan wait for a fact, unless it is answered.
@@ -229,6 +193,27 @@ impl<'a> Planner<'a> {
         if !check::is_answered(&query, self.facts) {
             self.wants.insert(query);
         }
+    }
+
+    pub(super) fn want_all(&mut self, queries: impl IntoIterator<Item = FactQuery>) {
+        self.wants.extend(queries.into_iter().filter(|query| !check::is_answered(query, self.facts)));
+    }
+
+    pub(super) fn check_input<'b>(
+        &self,
+        service: &'b Service,
+        image: &'b ImageRef,
+        by: ImageCheckReason<'b>,
+    ) -> ImageCheckInput<'b>
+    where
+        'a: 'b,
+    {
+        ImageCheckInput { group: self.group, services: vec![service], world: self.world, facts: self.facts, image, by }
+    }
+
+    /// Adds a finding about the group as a whole.
+    pub(super) fn raise(&mut self, severity: Severity, code: Code, message: impl Into<String>, hint: &str) {
+        self.findings.push(Finding::new(severity, code, self.group.to_string(), message).hint(hint));
     }
 
     /// Makes the plan wait for the task history of a service, unless it is known.
@@ -270,22 +255,18 @@ impl<'a> Planner<'a> {
 
     fn finish(mut self) -> PlanDraft {
         self.order();
+        self.leave_held_service();
         self.mark_unverified();
         self.offer_login();
         self.take_care();
         self.guard_members();
         self.busy();
         self.concurrent_changes();
-        let loads = self.world.loads();
-        for at in 0..self.steps.len() {
-            self.place_findings(at, &loads);
-        }
-        self.check_units();
-        self.other_causes();
-        self.override_guesses();
-        self.review_delegated();
+        self.check_steps();
+        // A step that an error blocks still says what it would do.
+        let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
         self.block();
-        self.note_kept();
+        self.annotate(&planned);
         self.note_delays();
         self.note_members();
         self.say_if_idle();
@@ -314,12 +295,10 @@ impl<'a> Planner<'a> {
         plan.id = identity(&plan);
         let mut record =
             ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
-        let is_too_large = record.size() > RECORD_LIMIT;
-        let plan = &mut record.plan;
-        if is_too_large {
+        if record.size() > RECORD_LIMIT {
             let message = "its record would exceed the swarm's limit of 1,023,999 bytes";
-            let finding = Finding::new(Severity::Error, Code::PlanTooLarge, plan.group.to_string(), message);
-            plan.findings.insert(0, finding.hint("change fewer services at once"));
+            let finding = Finding::new(Severity::Error, Code::PlanTooLarge, self.group.to_string(), message);
+            record.plan.findings.insert(0, finding.hint("change fewer services at once"));
         }
         PlanDraft { plan: record.plan, wants: self.wants }
     }
@@ -337,76 +316,24 @@ impl<'a> Planner<'a> {
                 PlanKind::Rollback => "nothing to do: the services have the images from before it",
                 _ => "nothing to do: no pin differs from the pins in force",
             };
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message));
+            self.raise(Severity::Info, Code::NothingToDo, message, "");
         }
     }
 
     /// Adds an error if the group has an unfinished change.
     fn busy(&mut self) {
-        let Some(entry) = self.world.history(self.group).unfinished().filter(|_| self.ends_hold.is_none()) else {
-            return;
-        };
-        let slot = &entry.slot.labels;
+        let Some(entry) = self.world.history(self.group).unfinished() else { return };
         // An unfinished change that has not begun is closed by the next claim if its owner shows no sign of
         // life; the claim checks that.
-        if entry.slot.is_unbegun() && !entry.slot.is_foreign() {
+        if self.ends_hold.is_some() || (entry.slot.is_unbegun() && !entry.slot.is_foreign()) {
             return;
         }
-        let message = format!("change {} by {} is not finished ({})", entry.slot.change, slot.by, slot.state.label());
-        let hint = format!(
-            "wait for its end, or end it: `h` opens it in the console, `pinnace resume {}` elsewhere",
-            entry.slot.change
-        );
-        self.findings.push(
-            Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message)
-                .hint(hint)
-                .on(self.steps.iter().map(|step| step.name.clone())),
-        );
-    }
-
-    /// Blocks the steps of the services that an error names; an error that names no service blocks all
-    /// steps.
-    fn block(&mut self) {
-        let errors = || self.findings.iter().filter(|finding| finding.severity == Severity::Error);
-        let blocks_all = errors().any(|finding| finding.services.is_empty());
-        let blocked: BTreeSet<&String> = errors().flat_map(|finding| &finding.services).collect();
-        for step in self.steps.iter_mut().filter(|step| step.action.is_active()) {
-            if blocks_all || blocked.contains(&step.name) {
-                step.action = StepAction::Blocked;
-            }
-        }
-    }
-
-    /// Adds the findings and the queries of these checks for each step of a service.
-    pub(super) fn check_units(&mut self) {
-        let (group, world, facts) = (self.group, self.world, self.facts);
-        let pins = Self::doc(self.pins_after.as_ref());
-        for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
-            let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
-            let result = self.projected.get(&service.id).unwrap_or(service);
-            let mut wants: Vec<_> = removed_secrets::queries(result).collect();
-            if let Some(missing) = removed_secrets::check(result, world, facts) {
-                // No plan is the way out of this paused rollout.
-                self.findings.retain(|other| !other.is(Code::RolloutActive) || other.services != missing.services);
-                self.findings.push(missing);
-            }
-            // The images of edited pins are checked with their document.
-            let open =
-                step.image().filter(|image| self.kind != PlanKind::Pin && !same(&image.to.image, service.image()));
-            if let Some(target) = open.and_then(|image| ImageRef::parse(&image.to.image).ok()) {
-                let image = as_looked_up(target, facts);
-                let goes_back = self.kind == PlanKind::Rollback && step.action == StepAction::Rollback;
-                let by = if goes_back { ImageCheckReason::Back } else { ImageCheckReason::Pin(&pins) };
-                let case = ImageCheckInput { group, services: vec![service], world, facts, image: &image, by };
-                self.findings.extend(case.each(|service| data_step::check(&case, service)));
-                wants.extend(data_step::queries_beyond_tags(&case, service));
-                if !goes_back {
-                    wants.extend(facts.signature_query(&image).map(FactQuery::Signature));
-                    wants.extend(check::versions::queries(&case, service));
-                }
-            }
-            self.wants.extend(wants.into_iter().filter(|want| !check::is_answered(want, facts)));
-        }
+        let ChangeSlot { change, labels, .. } = &entry.slot;
+        let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
+        let hint =
+            format!("wait for its end, or end it: `h` opens it{IN_CONSOLE}, `pinnace resume {change}` elsewhere");
+        let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
+        self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
     }
 
     /// Warns of unfinished changes of other groups that touch the same tasks.
@@ -423,7 +350,7 @@ impl<'a> Planner<'a> {
             let found = Interference::of_change((self.group, &self.steps), &entry.slot, entry.record.as_ref());
             self.findings.extend(found.map(|found| {
                 let hint = format!(
-                    "wait for its end, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
+                    "wait for its end, or end it first: `h` opens it{IN_CONSOLE}, `pinnace resume {}` elsewhere",
                     entry.slot.change
                 );
                 let subject = self.group.to_string();
@@ -436,63 +363,6 @@ impl<'a> Planner<'a> {
 /// Creates a finding about one service; as an error, it blocks only that service's step.
 pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
     Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
-}
-
-/// Returns the parts of a document that decide which image a service runs: pin, versions for the manifest,
-/// and whether the pin floats.
-fn says<'a>(
-    doc: &'a PinDoc,
-    group: &GroupKey,
-    service: &Service,
-) -> (Option<&'a str>, Option<(&'a str, &'a str)>, bool) {
-    let image = doc.effective(group, service).map(|(_, image)| image);
-    let of_version = image == Some(pins::MANIFEST);
-    let text = |text: &'a Option<String>| text.as_deref().unwrap_or_default();
-    let versions = of_version.then(|| (text(&doc.postgres_version), text(&doc.spock_version)));
-    let floating = image.is_some() && doc.rules_for(group, service).floating.unwrap_or(false);
-    (image, versions, floating)
-}
-
-/// Returns a target in the form that its registry was asked about: a redeploy asks for the tag, and posts tag and digest.
-fn as_looked_up(target: ImageRef, facts: &Facts) -> ImageRef {
-    let named = facts.image(target.without_digest()).known().map(|fact| &fact.digest);
-    let is_by_tag = !facts.image(&target.text).answered() && named.is_some() && named == target.digest.as_ref();
-    ImageRef::parse(target.without_digest()).ok().filter(|_| is_by_tag).unwrap_or(target)
-}
-
-// Errors that rest on a guess from names, or on a risk that only the operator can weigh: they may be allowed, on the record.
-
-/// The findings whose errors can be allowed.
-pub const GUESSES: [Code; 6] = [
-    Code::DatabaseReplicas,
-    Code::DatabaseStartFirst,
-    Code::MajorJump,
-    Code::VersionMismatch,
-    Code::ClusterNotWhole,
-    Code::NoReplicaStreams,
-];
-
-impl Planner<'_> {
-    /// Marks the errors that are guesses, and lets those pass that the operator allowed.
-    pub(super) fn override_guesses(&mut self) {
-        let world = self.world;
-        let is_certain =
-            |name: &String| world.service_named(name).and_then(Database::of).is_some_and(|one| one.is_certain());
-        for finding in self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
-            let Some(code) = GUESSES.into_iter().find(|code| finding.is(*code)) else { continue };
-            let is_about_sharing = matches!(code, Code::DatabaseReplicas | Code::DatabaseStartFirst);
-            if is_about_sharing && finding.services.iter().any(is_certain) {
-                continue;
-            }
-            if self.options.allow.contains(code.name()) {
-                (finding.severity, finding.guess) = (Severity::Warning, Some(Guess::Allowed));
-                "you allowed this; the reason of the change records it".clone_into(&mut finding.hint);
-            } else {
-                finding.guess = Some(Guess::Blocks);
-                finding.hint = format!("{}; if you know better: `O` (`--allow {code}`)", finding.hint);
-            }
-        }
-    }
 }
 
 #[cfg(test)]
@@ -585,7 +455,7 @@ mod tests {
     }
 
     fn actions(plan: &Plan) -> Vec<(&str, StepAction)> {
-        plan.steps.iter().map(|unit| (unit.name.as_str(), unit.action)).collect()
+        plan.steps.iter().map(|step| (step.name.as_str(), step.action)).collect()
     }
 
     fn codes(plan: &Plan) -> Vec<&str> {
@@ -627,14 +497,14 @@ mod tests {
         let record =
             ChangeRecord { v: 1, change: change.clone().into(), plan: plan.clone(), extra: serde_json::Map::new() };
         world.apply(Observation::Record { change: change.into(), record: Some(Box::new(record)) }, sample::NOW);
-        for (unit, state) in plan.steps.iter().zip(units) {
-            if !matches!(state, StepState::Done | StepState::Failed) || unit.edits().is_empty() {
+        for (step, state) in plan.steps.iter().zip(units) {
+            if !matches!(state, StepState::Done | StepState::Failed) || step.edits().is_empty() {
                 continue;
             }
-            let mut service = world.services[&unit.image().unwrap().service].clone();
+            let mut service = world.services[&step.image().unwrap().service].clone();
             service.previous = Some(service.places.clone());
-            service.places.image.clone_from(&unit.image().unwrap().to.image);
-            for edit in unit.edits().iter().filter(|edit| edit.path.ends_with("Platforms")) {
+            service.places.image.clone_from(&step.image().unwrap().to.image);
+            for edit in step.edits().iter().filter(|edit| edit.path.ends_with("Platforms")) {
                 service.places.platforms.value.clone_from(&edit.after);
             }
             world.apply(Observation::SomeServices(vec![service]), sample::NOW);
@@ -669,14 +539,14 @@ mod tests {
         let draft = plan(&goal, &world, &facts(&[("r.io/pg:2", "2")]), sample::NOW);
         assert!(draft.wants.is_empty());
         assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Update), ("pg-n1-b", StepAction::Update)]);
-        let unit = &draft.plan.steps[0];
-        assert_eq!(unit.image().unwrap().to.image, format!("r.io/pg:2@{}", digest("2")));
+        let step = &draft.plan.steps[0];
+        assert_eq!(step.image().unwrap().to.image, format!("r.io/pg:2@{}", digest("2")));
         assert_eq!(
-            (unit.image().unwrap().from.digest.clone(), unit.image().unwrap().to.digest.clone(), unit.hosts.as_str()),
+            (step.image().unwrap().from.digest.clone(), step.image().unwrap().to.digest.clone(), step.hosts.as_str()),
             (None, Some(digest("2")), "a")
         );
         assert_eq!(
-            unit.edits().iter().map(|edit| edit.path.as_str()).collect::<Vec<_>>(),
+            step.edits().iter().map(|edit| edit.path.as_str()).collect::<Vec<_>>(),
             ["/TaskTemplate/ContainerSpec/Image", "/TaskTemplate/Placement/Platforms"]
         );
         assert_eq!(
@@ -726,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_blocks_its_own_units_and_names_the_hosts() {
+    fn an_error_blocks_its_own_steps_and_names_the_hosts() {
         let world = world();
         let mut facts = facts(&[("r.io/pg:2", "2")]);
         facts.learn("r.io/pg:missing", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
@@ -758,7 +628,7 @@ mod tests {
     fn pinning_the_running_tag_changes_no_service() {
         let world = world();
         let draft = plan(&pin(&format!("image = \"{OLD}\"\n")), &world, &facts(&[(OLD, "1")]), sample::NOW);
-        assert!(draft.plan.steps.iter().all(|unit| unit.action == StepAction::None));
+        assert!(draft.plan.steps.iter().all(|step| step.action == StepAction::None));
         assert!(draft.plan.changes_pins() && !draft.plan.has_nothing_to_do(), "the pins change all the same");
         assert!(codes(&draft.plan).contains(&"runs-by-tag"));
     }
@@ -773,10 +643,10 @@ mod tests {
         assert_eq!(actions(&draft.plan), [("pg-n1-a", StepAction::Rollback), ("pg-n1-b", StepAction::Rollback)]);
         assert_eq!(draft.plan.steps[0].image().unwrap().to.image, OLD, "the bare tag, as it was");
         assert_eq!(draft.plan.pins_after, None, "the document before it");
-        for (unit, before) in draft.plan.steps.iter().zip(&forward.steps) {
+        for (step, before) in draft.plan.steps.iter().zip(&forward.steps) {
             let reversed: Vec<_> = before.edits().iter().map(|edit| (&edit.path, &edit.after, &edit.before)).collect();
             assert_eq!(
-                unit.edits().iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
+                step.edits().iter().map(|edit| (&edit.path, &edit.before, &edit.after)).collect::<Vec<_>>(),
                 reversed
             );
         }
@@ -894,7 +764,7 @@ mod tests {
     }
 
     fn names(plan: &Plan) -> Vec<&str> {
-        plan.steps.iter().map(|unit| unit.name.as_str()).collect()
+        plan.steps.iter().map(|step| step.name.as_str()).collect()
     }
 
     fn labelled(world: &mut World, service: &str, role: &str) {
@@ -1017,7 +887,7 @@ mod tests {
         }
     }
 
-    fn again(scope: Scope, by: RedeployImage) -> Goal {
+    fn redeploy(scope: Scope, by: RedeployImage) -> Goal {
         Goal::Redeploy { group: group(), scope, by }
     }
 
@@ -1030,23 +900,23 @@ mod tests {
         world.apply(Observation::SomeServices(vec![service]), sample::NOW);
         let facts = facts(&[(&pinned, "1"), (OLD, "2")]);
         let one = || Scope::Service("pg-n2-c".into());
-        let same = planned(&world, &facts, &again(one(), RedeployImage::Same), &PlanOptions::default());
-        let unit = &same.steps[0];
-        assert_eq!((unit.action, &unit.image().unwrap().to.image), (StepAction::Update, &pinned), "the digest stays");
-        assert_eq!(unit.edits().len(), 1);
+        let same = planned(&world, &facts, &redeploy(one(), RedeployImage::Same), &PlanOptions::default());
+        let step = &same.steps[0];
+        assert_eq!((step.action, &step.image().unwrap().to.image), (StepAction::Update, &pinned), "the digest stays");
+        assert_eq!(step.edits().len(), 1);
         assert_eq!(
-            (unit.edits()[0].path.as_str(), &unit.edits()[0].after),
+            (step.edits()[0].path.as_str(), &step.edits()[0].after),
             ("/TaskTemplate/ForceUpdate", &Some(1.into()))
         );
-        assert_eq!((unit.effect.restarts, same.changes_pins()), (1, false));
-        let newest = planned(&world, &facts, &again(one(), RedeployImage::Tag), &PlanOptions::default());
+        assert_eq!((step.effect.restarts, same.changes_pins()), (1, false));
+        let newest = planned(&world, &facts, &redeploy(one(), RedeployImage::Tag), &PlanOptions::default());
         assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].reasons);
         assert_eq!(newest.steps[0].action, StepAction::Update);
         // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
         let bare = planned(
             &world,
             &facts,
-            &again(Scope::Service("pg-n1-a".into()), RedeployImage::Same),
+            &redeploy(Scope::Service("pg-n1-a".into()), RedeployImage::Same),
             &PlanOptions::default(),
         );
         assert_eq!(bare.steps[0].image().unwrap().to.digest, Some(digest("2")));
@@ -1061,7 +931,7 @@ mod tests {
         let plan = planned(&world, &facts, &goal, &PlanOptions::default());
         carry_out(&mut world, &plan, ChangeState::Done, "d");
         let newest =
-            planned(&world, &facts, &again(Scope::Member("n2".into()), RedeployImage::Tag), &PlanOptions::default());
+            planned(&world, &facts, &redeploy(Scope::Member("n2".into()), RedeployImage::Tag), &PlanOptions::default());
         let doc = pins::read(newest.pins_after.as_deref().unwrap());
         let effective = doc.effective(&group(), &world.services["pg-n2-c-id"]).unwrap().1;
         assert!(effective.ends_with(&digest("2").to_string()), "{effective}");
@@ -1078,7 +948,7 @@ mod tests {
         let value = ResolvedImage::new(digest("2"), None);
         with.learn(&pinned, Fact::Known { value, at: sample::NOW, via: FactSource::Registry });
         let anew =
-            planned(&world, &with, &again(Scope::Member("n2".into()), RedeployImage::Same), &PlanOptions::default());
+            planned(&world, &with, &redeploy(Scope::Member("n2".into()), RedeployImage::Same), &PlanOptions::default());
         carry_out(&mut world, &anew, ChangeState::Done, "d");
         let mut service = world.services["pg-n2-c-id"].clone();
         service.places.force.value = Some(1.into());
@@ -1159,7 +1029,7 @@ mod tests {
         let to = Some(RollbackChoice::Change(rollback));
         let goal = Goal::Back { group: group(), scope: Scope::Group, to };
         let undo = plan(&goal, &world, &facts, sample::NOW).plan;
-        let labels = |plan: &Plan| plan.steps.iter().map(|unit| plan.action_label(unit)).collect::<Vec<_>>();
+        let labels = |plan: &Plan| plan.steps.iter().map(|step| plan.action_label(step)).collect::<Vec<_>>();
         assert_eq!(
             (undo.steps[0].image().unwrap().to.digest.clone(), labels(&undo)),
             (Some(digest("2")), vec!["undo rollback"; 2])
@@ -1199,10 +1069,10 @@ mod tests {
         for name in ["pg-n2-c-id", "pg-n1-a-id", "pg-n1-b-id"] {
             let plan = ran(name);
             let mut actions = actions(&plan);
-            actions.sort_by_key(|(unit, _)| *unit);
-            assert_eq!(actions, units.map(|unit| (unit, StepAction::Update)), "{name}");
+            actions.sort_by_key(|(step, _)| *step);
+            assert_eq!(actions, units.map(|step| (step, StepAction::Update)), "{name}");
             let mut saved = plan.clone();
-            saved.steps.iter_mut().for_each(|unit| unit.action = StepAction::Rollback);
+            saved.steps.iter_mut().for_each(|step| step.action = StepAction::Rollback);
             saved.id = crate::plan::identity(&saved);
             assert_eq!(
                 crate::plan::moved(&saved, &plan, &World::default()),
@@ -1233,8 +1103,8 @@ mod tests {
 
     /// Returns the numbers of tasks that restart and that stay, and the note about them.
     fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
-        let unit = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
-        (unit.effect.restarts, unit.effect.stays, unit.notes[0].clone())
+        let step = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
+        (step.effect.restarts, step.effect.stays, step.notes[0].clone())
     }
 
     #[test]
@@ -1256,9 +1126,9 @@ mod tests {
         other.offer.architecture = "aarch64".into();
         world.apply(Observation::Nodes(vec![sample::node("a"), other, sample::node("c")]), sample::NOW);
         let goal = pin("[node.n2]\nimage = \"r.io/pg:1\"\n");
-        let unit = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
-        assert_eq!(unit.effect.describe(), "up to 3 restarts, 0 stay");
-        assert!(unit.notes[0].starts_with("up to 3 tasks restart"), "{:?}", unit.notes);
+        let step = plan(&goal, &world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
+        assert_eq!(step.effect.describe(), "up to 3 restarts, 0 stay");
+        assert!(step.notes[0].starts_with("up to 3 tasks restart"), "{:?}", step.notes);
     }
 
     #[test]

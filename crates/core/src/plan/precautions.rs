@@ -3,13 +3,12 @@
 use super::goal::Scope;
 use super::planner::Planner;
 use super::steps::image::care::{Canary, Care, Pull};
-use super::steps::image::notes::{policy_note, unchecked_risk};
-use super::{EndedHold, Plan, PlanKind, Remark, Step, StepAction};
+use super::{EndedHold, Plan, PlanKind, Step, StepAction};
 use crate::change::{PROBE_LABEL, Probe};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::id::NodeId;
 use crate::swarm::world::World;
-use crate::swarm::{Database, FailureAction, GroupKey, Service, TaskState, admits, candidates};
+use crate::swarm::{Database, GroupKey, Service, TaskState, admits, candidates};
 use crate::text::name_list::plural;
 
 /// Returns why a step can have no canary of so many tasks.
@@ -50,9 +49,11 @@ impl Plan {
     pub(super) fn opening(&self) -> Vec<String> {
         let pulls = self.image_updates().filter_map(|placed| placed.image.care.pull.as_ref());
         let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
-        let pull = (!nodes.is_empty())
-            .then(|| format!("pull on {} {} before any task stops", nodes.len(), plural(nodes.len(), "node")));
-        self.ends_hold.iter().map(|hold| format!("first {}", hold.describe())).chain(pull).collect()
+        let mut lines: Vec<String> = self.ends_hold.iter().map(|hold| format!("first {}", hold.describe())).collect();
+        if !nodes.is_empty() {
+            lines.push(format!("pull on {} {} before any task stops", nodes.len(), plural(nodes.len(), "node")));
+        }
+        lines
     }
 }
 
@@ -62,44 +63,39 @@ impl Planner<'_> {
         self.ends_hold = EndedHold::of(self.world, self.group).filter(|hold| is_rollback || !hold.stands);
     }
 
-    /// Gives the steps their precautions.
-    pub(super) fn take_care(&mut self) {
-        if let Some(held) = self.ends_hold.as_ref().filter(|hold| hold.stands).map(|hold| hold.service.clone()) {
-            self.steps.retain(|step| step.name != held);
-            self.findings.retain(|finding| finding.services != std::slice::from_ref(&held));
+    /// The end of a hold takes its service back, so the plan has nothing else to do or to say about that one.
+    pub(super) fn leave_held_service(&mut self) {
+        if let Some(EndedHold { service, stands: true, .. }) = &self.ends_hold {
+            self.steps.retain(|step| step.name != *service);
+            self.findings.retain(|finding| finding.services != std::slice::from_ref(service));
         }
-        let (world, mut refusals) = (self.world, Vec::new());
+    }
+
+    pub(super) fn take_care(&mut self) {
+        let options = &self.options.care;
+        let tasks = options.canary.or(options.canary_for.map(|_| 1));
+        let asked = tasks.map(|tasks| Canary { tasks, release_after: options.canary_for });
+        let mut refusals = Vec::new();
         for at in 0..self.steps.len() {
             let step = self.steps[at].clone();
-            let Some(service) =
-                step.image().filter(|_| step.action.is_active()).and_then(|image| world.services.get(&image.service))
-            else {
+            let Some(service) = step.image().and_then(|image| self.world.services.get(&image.service)) else {
                 continue;
             };
-            let (pull, probe) = (self.pull(at, service), self.probe(&step, service));
-            let options = &self.options.care;
-            let asked = options
-                .canary
-                .or(options.canary_for.map(|_| 1))
-                .map(|tasks| Canary { tasks, release_after: options.canary_for });
-            let wanted = asked.or(probe.as_ref().map(|_| Canary { tasks: 1, release_after: Some(0) }));
-            let obstacle = wanted.and_then(|canary| forbids_canary(&step, service, canary.tasks));
-            let canary = wanted.filter(|_| obstacle.is_none());
-            refusals.extend(obstacle.filter(|_| asked.is_some()).map(|why| (step.clone(), why)));
+            if !step.action.is_active() {
+                continue;
+            }
+            let pull = self.pull(&step, service).unwrap_or_default();
+            let probe = self.probe(&step, service);
             let health_check = self.has_health_check(&step, self.subject(&service.id).unwrap_or(service));
-            let step = &mut self.steps[at];
-            if canary.is_some() && service.policy.on_failure == FailureAction::Rollback {
+            let mut canary = asked.or(probe.as_ref().map(|_| Canary { tasks: 1, release_after: Some(0) }));
+            if let Some(why) = canary.and_then(|canary| forbids_canary(&step, service, canary.tasks)) {
+                canary = None;
+                if asked.is_some() {
+                    refusals.push((step, why));
+                }
+            }
+            if let Some(image) = self.steps[at].image_mut() {
                 // The engine's rollback would return to the hold, so it is off meanwhile.
-                let note = policy_note(service, step.effect.restarts);
-                step.notes.retain(|other| Some(other) != note.as_ref());
-            }
-            if canary.is_none()
-                && self.kind != PlanKind::Rollback
-                && step.image().is_some_and(|image| !image.keeps_image())
-            {
-                step.remarks.extend(unchecked_risk(service, step.effect.restarts, health_check));
-            }
-            if let Some(image) = step.image_mut() {
                 image.engine_rolls_back &= canary.is_none();
                 *image.care = Care { pull, canary, probe, health_check };
             }
@@ -110,29 +106,26 @@ impl Planner<'_> {
         } else {
             (Severity::Error, "plan without a canary")
         };
-        let refusal = |(step, why): (Step, String)| {
-            Finding::new(severity, Code::NoCanary, step.member, why).hint(hint).on([step.name])
-        };
-        self.findings.extend(refusals.into_iter().map(refusal));
+        for (step, why) in refusals {
+            self.findings.push(Finding::new(severity, Code::NoCanary, step.member, why).hint(hint).on([step.name]));
+        }
     }
 
-    fn pull(&mut self, at: usize, service: &Service) -> Option<Pull> {
-        let (step, chosen) = (&self.steps[at], self.options.care.pull_first);
-        let image = step.image().filter(|_| step.effect.restarts > 0)?;
-        if !chosen.unwrap_or(Database::of(service).is_some() && !image.keeps_image()) {
-            return None;
+    /// Returns the pull before a step, if one is wanted; or why there can be none.
+    pub(super) fn pull(&self, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
+        let Some(image) = step.image() else { return Ok(None) };
+        let chosen = self.options.care.pull_first;
+        let by_default = self.kind != PlanKind::Rollback && Database::of(service).is_some() && !image.keeps_image();
+        if step.effect.restarts == 0 || !chosen.unwrap_or(by_default) {
+            return Ok(None);
+        }
+        if self.kind == PlanKind::Rollback {
+            return Err("a rollback never waits for that");
         }
         let is_served = |text: &str| self.facts.image(text).known().is_some();
         let target = &image.to.image;
-        let obstacle = match self.kind {
-            PlanKind::Rollback if chosen.is_none() => return None,
-            PlanKind::Rollback => Some("a rollback never waits for that"),
-            _ if chosen.is_some() || is_served(target) || target.split('@').next().is_some_and(is_served) => None,
-            _ => Some("no registry gives it to you, and the service's credentials cannot be read"),
-        };
-        if let Some(why) = obstacle {
-            self.steps[at].remark(Remark::fact(format!("the image is not pulled first: {why}")));
-            return None;
+        if chosen.is_none() && !is_served(target) && !target.split('@').next().is_some_and(is_served) {
+            return Err("no registry gives it to you, and the service's credentials cannot be read");
         }
         let places = crate::history::redone(&service.places, &image.edits, target);
         let runs_it = |node: &NodeId| {
@@ -144,21 +137,17 @@ impl Planner<'_> {
         };
         let nodes = candidates(service, self.world.nodes.values()).into_iter();
         let nodes = nodes.filter(|node| node.takes_tasks() && admits(&places, node) && !runs_it(&node.id));
-        Some(Pull { nodes: nodes.map(|node| node.id.clone()).collect(), is_required: chosen.is_some() })
+        Ok(Some(Pull { nodes: nodes.map(|node| node.id.clone()).collect(), is_required: chosen.is_some() }))
     }
 
     /// Returns the probe of a step. A label does not hold up a rollback.
     fn probe(&mut self, step: &Step, service: &Service) -> Option<Probe> {
         let chosen = self.options.care.probe.as_deref();
-        let text = chosen.or_else(|| service.label(PROBE_LABEL).filter(|_| self.kind != PlanKind::Rollback))?;
+        let text = if self.kind == PlanKind::Rollback { chosen } else { chosen.or(service.label(PROBE_LABEL)) }?;
         let on_host = |port: u16| {
             let target = format!(":{port}/tcp (host)");
-            service
-                .names
-                .ports
-                .iter()
-                .find(|entry| entry.ends_with(&target) || *entry == &target[1..])
-                .map(|entry| entry.strip_suffix(&target).and_then(|port| port.parse().ok()))
+            let entry = service.names.ports.iter().find(|entry| entry.ends_with(&target) || *entry == &target[1..])?;
+            Some(entry.strip_suffix(&target).and_then(|port| port.parse().ok()))
         };
         let (why, hint) = match Probe::read(text) {
             Ok(None) => return None,

@@ -15,8 +15,7 @@ pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) 
     let (role, hint) =
         if finding.severity == Severity::Info { (StyleRole::Dim, StyleRole::Dim) } else { (role, StyleRole::Hint) };
     let (mut sign, mut lines) = (Some(sign), Vec::new());
-    // Commands print the same hints.
-    let advice = clean(&finding.hint).replace(" in the console", "");
+    let advice = clean(&finding.console_hint());
     let advice = (!advice.is_empty()).then(|| (hint, format!("hint: {advice}")));
     for (role, text) in [(role, statement(finding))].into_iter().chain(advice) {
         for piece in wrapped(&text, room.saturating_sub(4)) {
@@ -43,6 +42,6 @@ pub(crate) fn beginning(finding: &Finding, most: usize, theme: &Theme, room: usi
 }
 
 fn statement(finding: &Finding) -> String {
-    let (subject, message) = (clean(&finding.subject), clean(&finding.message).replace(" in the console", ""));
+    let (subject, message) = (clean(&finding.subject), clean(&finding.message));
     if message.contains(&subject) { message } else { format!("{subject}: {message}") }
 }

@@ -17,6 +17,7 @@ use crate::swarm::{
     RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, TaskState, UpdateState, candidates, impossible,
 };
 use crate::text::name_list::join_names;
+use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::quoted;
 use crate::time::Time;
 
@@ -34,35 +35,30 @@ pub(crate) struct PlannedUpdate<'a> {
     pub back: bool,
     /// Set if tasks restart, so that the scheduler chooses a node for them again.
     pub restarts: bool,
+    /// Set if it does not go by the update policy; its notes then say what its pace costs.
+    pub has_own_pace: bool,
 }
 
-/// Returns the findings about this update now.
-pub(crate) fn check(
-    group: &GroupKey,
-    update: &PlannedUpdate<'_>,
-    world: &World,
-    loads: &NodeLoads<'_>,
-) -> Vec<Finding> {
-    let PlannedUpdate { service, target, order, back, restarts } = *update;
+pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads<'_>) -> Vec<Finding> {
+    let PlannedUpdate { service, target, order, back, restarts, has_own_pace } = *update;
     let tasks = world.tasks(&service.id);
-    let said = [
+    let found = [
         unplaceable(service, &world.nodes),
         nodes(service, &world.candidates(service)),
         room::check(service, target, order, world, loads),
-        rollout(service, tasks, back, world.heard.unwrap_or_default()),
-        again(service, tasks),
-        if restarts { one_shot::rolls_back(service, tasks) } else { None },
+        reruns(service, tasks),
+        if restarts && !has_own_pace { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
-        policy(service),
+        if has_own_pace { None } else { policy(service) },
         if restarts { local_data(service, world) } else { None },
     ];
-    // During an incident a rollback must not need an acknowledgement, so its warnings become infos.
-    let told = |said: FindingWithoutSubject| {
-        let lighter = back && said.severity == Severity::Warning;
-        FindingWithoutSubject { severity: if lighter { Severity::Info } else { said.severity }, ..said }
-    };
-    let finding = |said: FindingWithoutSubject| said.about(&[service], world);
-    said.into_iter().flatten().map(told).map(finding).chain(owner(group, service, target)).collect()
+    let mut findings = Vec::new();
+    for found in found.into_iter().flatten() {
+        // During an incident a rollback must not need an acknowledgement.
+        let severity = if back && found.severity == Severity::Warning { Severity::Info } else { found.severity };
+        findings.push(FindingWithoutSubject { severity, ..found }.about(&[service], world));
+    }
+    findings
 }
 
 /// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known.
@@ -165,7 +161,7 @@ fn local_data(service: &Service, world: &World) -> Option<FindingWithoutSubject>
     Some(FindingWithoutSubject::new(Severity::Warning, Code::DataStays, message, hint))
 }
 
-fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
+pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
     let (what, hint) = match service.update.as_ref()?.state {
         _ if one_shot::is_paused_by_its_end(service, tasks) => return None,
         UpdateState::Updating if is_left_over(service, tasks, now) => return None,
@@ -173,16 +169,16 @@ fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<F
         UpdateState::Updating | UpdateState::RollbackStarted => {
             ("is running", "go on to replace every task that differs from this plan, or wait for it to end")
         }
-        UpdateState::Paused | UpdateState::RollbackPaused => {
-            ("is paused", "go on: this is the way out of a paused rollout")
-        }
+        // A rollback is what a paused rollout calls for, so there is nothing to decide.
+        UpdateState::Paused | UpdateState::RollbackPaused if !back => ("is paused", ""),
         _ => return None,
     };
     let message = format!("its rollout {what}; this plan takes its place");
-    Some(FindingWithoutSubject::new(Severity::Warning, Code::RolloutActive, message, hint))
+    let severity = if back { Severity::Info } else { Severity::Warning };
+    Some(FindingWithoutSubject::new(severity, Code::RolloutActive, message, hint))
 }
 
-fn again(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
+fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     let message = if service.mode.is_job() {
         "it is a job: the change runs it again from the start"
     } else if service.restart == RestartCondition::None {
@@ -228,25 +224,25 @@ fn policy(service: &Service) -> Option<FindingWithoutSubject> {
 
 /// Names the tool that owns the service and will restore its own image; `None` if the update leaves the tag that the service
 /// has, or brings that of the stack file. An info, so that it needs no acknowledgement.
-fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option<Finding> {
+pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option<Finding> {
     let named = |text: &str| text.split('@').next().unwrap_or(text).to_owned();
     let is_target = |text: &str| is_equivalent(&named(text), &named(&target.image));
-    if is_target(service.image()) || service.label(STACK_IMAGE).is_some_and(is_target) {
+    let is_managed = service.label(COMPONENT).is_some() || service.label(STACK_IMAGE).is_some();
+    if !is_managed || is_target(service.image()) || service.label(STACK_IMAGE).is_some_and(is_target) {
         return None;
     }
     let (owner, hint) = match group.kind {
         GroupKind::Database => (
             "the pgEdge control plane replaces this image at its next update of the database",
-            "`Y` in the console copies the `orchestrator_opts.swarm.image` for its spec".to_owned(),
+            format!("`Y`{IN_CONSOLE} copies the `orchestrator_opts.swarm.image` for its spec"),
         ),
         GroupKind::Stack => (
             "the next `docker stack deploy` may bring back the stack file's image",
-            format!("`pinnace pins {} --write FILE` makes the change last", crate::text::sanitize::quoted(&group.name)),
+            format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name)),
         ),
         GroupKind::Service | GroupKind::Nodes => return None,
     };
-    let managed = service.label(COMPONENT).is_some() || service.label(STACK_IMAGE).is_some();
-    managed.then(|| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), owner).hint(hint))
+    Some(Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), owner).hint(hint))
 }
 
 #[cfg(test)]
@@ -276,8 +272,9 @@ mod tests {
         world.apply(Observation::Nodes(vec![sample::node("a")]), sample::NOW);
         world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
         let (order, target) = (ReplacementOrder::StopFirst, &service.places);
-        let update = PlannedUpdate { service: &service, target, order, back: true, restarts: true };
-        let found = check(&GroupKey::of(&service), &update, &world, &world.loads());
+        let update =
+            PlannedUpdate { service: &service, target, order, back: true, restarts: true, has_own_pace: false };
+        let found = check(&update, &world, &world.loads());
         let [finding] = &found[..] else { panic!("{found:?}") };
         assert_eq!((finding.severity, finding.is(Code::NoNodeFits)), (Severity::Error, true));
         let hint = &finding.hint;
@@ -299,8 +296,9 @@ mod tests {
             world.apply(Observation::Services(vec![service.clone()]), sample::NOW);
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: ended.collect() }, sample::NOW);
             let (order, target) = (ReplacementOrder::StopFirst, &service.places);
-            let update = PlannedUpdate { service: &service, target, order, back: false, restarts: true };
-            let found = check(&GroupKey::of(&service), &update, &world, &world.loads());
+            let update =
+                PlannedUpdate { service: &service, target, order, back: false, restarts: true, has_own_pace: false };
+            let found = check(&update, &world, &world.loads());
             found.iter().any(|one| one.is(Code::KeepsExiting))
         };
         assert_eq!([found(0, &[20, 10]), found(0, &[10]), found(1, &[20, 10])], [true, false, false]);
@@ -317,8 +315,8 @@ mod tests {
             let task = sample::task("t", service, "a", TaskState::Running, 900);
             world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![task] }, sample::NOW);
             let (order, target) = (ReplacementOrder::StopFirst, &service.places);
-            let update = PlannedUpdate { service, target, order, back, restarts };
-            let found = check(&GroupKey::of(service), &update, &world, &world.loads());
+            let update = PlannedUpdate { service, target, order, back, restarts, has_own_pace: false };
+            let found = check(&update, &world, &world.loads());
             found.into_iter().find(|one| one.is(Code::DataStays)).map(|one| (one.severity, one.message))
         };
         let message = "it writes to pgdata, which stays on a; it may restart on b".to_owned();

@@ -12,6 +12,7 @@ use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
     UpdateState, admits, is_postgres, shared_database,
 };
+use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -29,15 +30,9 @@ pub(crate) struct PlannedReplicas<'a> {
     pub to: u64,
 }
 
-/// Returns the findings about another number of replicas. `tasks` is the service's task history.
-pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World, now: Time) -> Vec<Finding> {
+pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World) -> Vec<Finding> {
     let PlannedReplicas { service, from, to } = planned;
-    let said = [
-        rollout(service, world.tasks(&service.id), to, now),
-        databases(service, to),
-        shared_storage(service, from, to),
-        control_plane(service, from, to),
-    ];
+    let said = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
     let said = said.into_iter().flatten().chain(resets(group, service, to));
     said.map(|said| said.about(&[service], world)).collect()
 }
@@ -74,7 +69,7 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
 
 /// Returns an error if more than one task would write to the same database.
 pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
-    let holds = shared_database(service, TaskPair::Replicas).filter(|_| to > 1)?;
+    let holds = if to > 1 { shared_database(service, TaskPair::Replicas)? } else { return None };
     let message = format!("{holds}: two database servers on one data directory destroy it");
     let hint = "keep it at 1; for more servers add replicas that have their own data, as the database's tool does";
     Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))
@@ -124,7 +119,7 @@ fn resets(group: &GroupKey, service: &Service, to: u64) -> Vec<FindingWithoutSub
     match group.kind {
         GroupKind::Stack if service.label(STACK_IMAGE).is_some() => info(
             "the next `docker stack deploy` sets the number of the stack file again".to_owned(),
-            &format!("set `deploy.replicas: {to}` there to keep it: `Y` in the console copies the lines"),
+            &format!("set `deploy.replicas: {to}` there to keep it: `Y`{IN_CONSOLE} copies the lines"),
         ),
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => info(
             "the pgEdge control plane sets its own number the next time it updates this service".to_owned(),
@@ -203,7 +198,7 @@ mod tests {
     /// Returns severity and code of each finding.
     fn told(service: &Service, from: u64, to: u64) -> Vec<String> {
         let group = GroupKey::of(service);
-        let found = check(&group, PlannedReplicas { service, from, to }, &world(service), sample::NOW);
+        let found = check(&group, PlannedReplicas { service, from, to }, &world(service));
         found.iter().map(|finding| format!("{} {}", finding.severity, finding.code)).collect()
     }
 

@@ -3,7 +3,7 @@
 pub mod care;
 pub mod judge;
 pub(crate) mod notes;
-mod other_causes;
+pub(crate) mod other_causes;
 pub mod pace;
 pub(super) mod planning;
 mod rollback;

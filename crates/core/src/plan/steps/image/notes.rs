@@ -13,69 +13,115 @@ use crate::plan::duration::batches;
 use crate::plan::finding::Code;
 use crate::plan::options::{CredentialPolicy, UpdateOrderOption, forbids_start_first};
 use crate::plan::planner::Planner;
-use crate::plan::{CredentialOrigin, PlanKind, Step, TaskImpact};
+use crate::plan::{CredentialOrigin, ImageStep, PlanKind, Step, TaskImpact};
 use crate::swarm::{EditableFields, FailureAction, Service, ServiceMode, Task, TaskState, member_of};
 use crate::text::size::size;
 use crate::time::{age, span};
 
-/// The place of the note: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
+/// The place of the note on a delay: the notes before it, on restarts and downtime, are shown as a paragraph of their own.
 const PLACE: usize = 2;
 
-/// The remark about a service whose tasks all stop before a new one starts.
-const DOWN: &str = "the service is down until a new task runs";
-/// What a rollback of one service does if it fails.
-const ASKS: &str = "if it fails, the change stops and asks you; nothing is rolled back automatically";
-
 impl Planner<'_> {
-    /// Gives a step that posts an update its notes, the most important first, and its remarks.
-    pub(crate) fn annotate(&self, step: &mut Step, service: &Service, target: &EditableFields) {
-        let Some(image) = step.image().cloned() else { return };
-        let (subject, tasks) = (self.subject(&service.id).unwrap_or(service), &*self.tasks_for(service, &image));
+    /// Gives the steps at these places their notes, the most important first, and their remarks.
+    pub(crate) fn annotate(&mut self, planned: &[usize]) {
+        let is_rollback = self.kind == PlanKind::Rollback;
+        let last = self.steps.iter().rposition(|step| step.action.is_active());
+        let jumps = self.findings.iter().filter(|finding| finding.is(Code::MajorJump));
+        let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
+        let mut steps = std::mem::take(&mut self.steps);
+        for &at in planned {
+            let step = &mut steps[at];
+            let others_follow = step.action.is_active() && Some(at) != last;
+            let jumps = step.action.is_active() && !is_rollback && jumps.contains(&&step.name);
+            let Some(image) = step.image_mut() else { continue };
+            image.changes_data = jumps && !image.keeps_image();
+            let image = image.clone();
+            let Some(service) = self.world.services.get(&image.service) else { continue };
+            if step.via.is_none() {
+                self.note_rollout(step, &image, service);
+                self.note_undo(step, service, others_follow);
+            }
+            if let Err(why) = self.pull(step, service) {
+                step.remark(Remark::fact(format!("the image is not pulled first: {why}")));
+            }
+            if !is_rollback && image.care.canary.is_none() && !image.keeps_image() {
+                step.remarks.extend(unchecked_risk(service, step.effect.restarts, image.care.health_check));
+            }
+            // The rollback of a rollback is never automatic.
+            if !is_rollback && others_follow && image.why_kept().is_some() {
+                step.remark(Remark::risk("once it runs, it keeps the new image, even if a later service fails"));
+            }
+        }
+        self.steps = steps;
+    }
+
+    fn note_rollout(&self, step: &mut Step, image: &ImageStep, service: &Service) {
+        let Some(target) = self.targets.get(&service.id) else { return };
+        let subject = self.subject(&service.id).unwrap_or(service);
+        let tasks = &*self.tasks_for(service, image);
         let keeps_start_first = service.policy.start_first && !self.switches_to_stop_first(service);
         let by_policy = keeps_start_first || self.switches_to_start_first(service);
         let starts_first = image.pace.map_or(by_policy, |pace| pace.start_first);
-        let effect = super::planning::effect(subject, target, tasks);
-        step.notes =
-            vec![self.tasks_note(subject, target, tasks, effect), self.away_note(service, target, starts_first)];
-        let end = one_shot::forecast(subject, tasks, effect.restarts).filter(|_| effect.restarts > 0);
-        let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1;
-        if let Some(pace) = image.pace.filter(|_| self.options.rollback.all_at_once) {
-            step.remark(Remark::fact(self.all_at_once_note(service, pace, effect)));
-        } else if stops_all && !starts_first && end.is_none() && !service.mode.is_job() && !self.runs_none(service) {
-            step.remarks.push(Remark::risk(DOWN));
+        let effect = step.effect;
+        step.notes.push(self.tasks_note(subject, target, tasks, effect));
+        if service.mode != ServiceMode::Replicated(0) {
+            step.notes.push(self.downtime_note(service, target, starts_first));
         }
-        let is_special = |pace: Pace| pace.by == PaceMeans::TemporaryPolicy || !service.policy.delay.is_zero();
+        let end = if effect.restarts > 0 { one_shot::forecast(subject, tasks, effect.restarts) } else { None };
+        let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1 && !starts_first;
+        // The cluster of a member goes on serving; a finding says if it cannot.
+        let serves_alone = step.role().is_none() && end.is_none() && !service.mode.is_job() && !self.runs_none(service);
+        if self.options.rollback.all_at_once
+            && let Some(pace) = image.pace
+        {
+            step.remark(Remark::fact(self.all_at_once_note(service, pace, effect)));
+        } else if stops_all && serves_alone {
+            step.remarks.push(Remark::risk("the service is down until a new task runs"));
+        }
+        let is_temporary = image.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy);
         match image.pace.and_then(|pace| pace.note(&service.policy)) {
-            Some(note) if image.pace.is_some_and(is_special) => step.remark(Remark::fact(note)),
+            Some(note) if is_temporary || !service.policy.delay.is_zero() => step.remark(Remark::fact(note)),
             note => step.notes.extend(note),
         }
         match end {
             Some(end) => step.remark(Remark::fact(end)),
+            // The engine's rollback is off during a hold.
+            None if image.care.canary.is_some() && service.policy.on_failure == FailureAction::Rollback => {}
             None => step.notes.extend(policy_note(subject, effect.restarts)),
         }
         if let Some(note) = self.order_note(service, by_policy) {
             step.remark(Remark::fact(note));
         }
+        let is_usual =
+            image.credentials == CredentialOrigin::Stored && self.options.sending != CredentialPolicy::Operator;
         match self.credentials_note(&target.image, service, image.credentials) {
-            Some(note)
-                if image.credentials != CredentialOrigin::Stored
-                    || self.options.sending == CredentialPolicy::Operator =>
-            {
-                step.remark(Remark::fact(note));
-            }
+            Some(note) if !is_usual => step.remark(Remark::fact(note)),
             note => step.notes.extend(note),
         }
-        self.note_undo(step, service, service.mode.is_job() || one_shot::has_finished(service, tasks));
-        step.notes.retain(|note| !note.is_empty());
     }
 
-    /// Notes what happens if a step fails. `runs_again` is set for a service whose tasks run to their end.
-    fn note_undo(&self, step: &mut Step, service: &Service, runs_again: bool) {
+    /// Notes what happens if a step fails.
+    fn note_undo(&self, step: &mut Step, service: &Service, others_follow: bool) {
         if self.kind == PlanKind::Rollback {
-            return step.notes.push(ASKS.to_owned());
+            let then = if others_follow { "the others still follow" } else { "the change stops and asks you" };
+            return step.notes.push(format!("if it fails, {then}; nothing is rolled back automatically"));
         }
-        let note = self.undo_note(service) + if runs_again { ", which runs the old job again" } else { "" };
-        if runs_again || evidence(self.world, self.group, service, service.image()).has_failed() {
+        let runs_again = service.mode.is_job() || one_shot::has_finished(service, self.world.tasks(&service.id));
+        let from = service.image();
+        let digest = digest_of(from).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
+        let past = evidence(self.world, self.group, service, from);
+        let doubt = if past.has_failed() {
+            format!(", which failed in {}", member_of(service))
+        } else if past.verdict == RunVerdict::NotKnown {
+            format!(", not known to have run in {}", member_of(service))
+        } else if digest.is_empty() && !ImageRef::parse(from).is_ok_and(|from| from.is_id()) {
+            ", tag only: it may be another image then".to_owned()
+        } else {
+            String::new()
+        };
+        let rerun = if runs_again { ", which runs the old job again" } else { "" };
+        let note = format!("if it fails, pinnace rolls back to {}{digest}{doubt}{rerun}", short(from));
+        if runs_again || past.has_failed() {
             step.remark(Remark::risk(note));
         } else {
             step.notes.push(note);
@@ -134,15 +180,12 @@ impl Planner<'_> {
         note
     }
 
-    /// Describes the downtime of the tasks, as far as it can be known.
-    fn away_note(&self, service: &Service, target: &EditableFields, starts_first: bool) -> String {
-        if matches!(service.mode, ServiceMode::Replicated(0)) {
-            return String::new();
-        }
+    fn downtime_note(&self, service: &Service, target: &EditableFields, starts_first: bool) -> String {
         if starts_first {
             return "old tasks stop after new ones are running".to_owned();
         }
-        let pull = match self.size_of(&target.image) {
+        let image = ImageRef::parse(&target.image).ok();
+        let pull = match image.and_then(|image| self.facts.image_size(&image, image.digest.as_ref()?)) {
             Some(bytes) => format!("a pull of ≤ {}, unless cached", size(bytes)),
             None => "a pull, unless cached".to_owned(),
         };
@@ -161,11 +204,6 @@ impl Planner<'_> {
     /// Returns whether no task of the service runs now, so that nothing is stopped.
     fn runs_none(&self, service: &Service) -> bool {
         self.world.health(&service.id).is_some_and(|health| health.running == 0)
-    }
-
-    fn size_of(&self, text: &str) -> Option<u64> {
-        let image = ImageRef::parse(text).ok()?;
-        self.facts.image_size(&image, image.digest.as_ref()?)
     }
 
     /// Describes the effect of start-first on the service, or the reason why it is not possible.
@@ -213,60 +251,11 @@ impl Planner<'_> {
         }
     }
 
-    /// Notes which steps keep the new image if a later one fails. The last one has none after it.
-    pub(crate) fn note_kept(&mut self) {
-        let jumps =
-            self.findings.iter().filter(|finding| finding.is(Code::MajorJump) && self.kind != PlanKind::Rollback);
-        let jumps: Vec<&String> = jumps.flat_map(|finding| &finding.services).collect();
-        for unit in self.steps.iter_mut().filter(|unit| unit.action.is_active()) {
-            if unit.role().is_some() {
-                // Its cluster goes on serving; a finding says if it cannot.
-                unit.remarks.retain(|remark| remark.text != DOWN);
-            }
-            let does_jump = jumps.contains(&&unit.name);
-            if let Some(image) = unit.image_mut() {
-                image.changes_data = does_jump && !image.keeps_image();
-            }
-        }
-        let earlier = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
-        for note in earlier.flat_map(|unit| &mut unit.notes).filter(|note| *note == ASKS) {
-            "if it fails, the others still follow; nothing is rolled back automatically".clone_into(note);
-        }
-        let is_kept = |unit: &&mut Step| unit.image().is_some_and(|image| image.why_kept().is_some());
-        let active = self.steps.iter_mut().filter(|unit| unit.action.is_active()).rev().skip(1);
-        // The rollback of a rollback is never automatic.
-        for unit in active.filter(is_kept).filter(|_| self.kind != PlanKind::Rollback) {
-            unit.remark(Remark::risk("once it runs, it keeps the new image, even if a later service fails"));
-        }
-    }
-
-    /// Describes what a rollback of this step would do.
-    fn undo_note(&self, service: &Service) -> String {
-        let from = service.image();
-        let name = digest_of(from).map_or_else(|| short(from), |digest| format!("{}@{}", short(from), digest.short()));
-        let past = evidence(self.world, self.group, service, from);
-        if past.has_failed() {
-            return format!("if it fails, pinnace rolls back to {name}, which failed in {}", member_of(service));
-        }
-        if past.verdict == RunVerdict::NotKnown {
-            return format!(
-                "if it fails, pinnace rolls back to {name}, not known to have run in {}",
-                member_of(service)
-            );
-        }
-        let by_tag = if digest_of(from).is_none() && !ImageRef::parse(from).is_ok_and(|from| from.is_id()) {
-            ", tag only: it may be another image then"
-        } else {
-            ""
-        };
-        format!("if it fails, pinnace rolls back to {name}{by_tag}")
-    }
-
     /// Notes the update delay of each service that has one, and the time that it and the whole change take.
     pub(crate) fn note_delays(&mut self) {
-        let delays: Vec<Option<RolloutDelay>> = self.steps.iter().map(|unit| self.delay_of(unit)).collect();
+        let delays: Vec<Option<RolloutDelay>> = self.steps.iter().map(|step| self.delay_of(step)).collect();
         let total = delays.iter().flatten().map(|delay| delay.least).fold(Duration::ZERO, Duration::saturating_add);
-        for (unit, delay) in self.steps.iter_mut().zip(delays) {
+        for (step, delay) in self.steps.iter_mut().zip(delays) {
             let Some(RolloutDelay { each, waits, least }) = delay else { continue };
             let all = if total > least { format!(", the whole change {} or more", span(total)) } else { String::new() };
             let effect = match waits {
@@ -274,15 +263,17 @@ impl Planner<'_> {
                 1 => format!(": this takes {} or more{all}", span(least)),
                 _ => format!(", {waits} times: this takes {} or more{all}", span(least)),
             };
-            let kind = if unit.image().is_some_and(|image| image.pace.is_some()) { "rollback" } else { "update" };
+            let kind = if step.image().is_some_and(|image| image.pace.is_some()) { "rollback" } else { "update" };
             let note = format!("{kind} delay of {}{effect}", span(each));
-            unit.remarks.extend((waits > 0).then(|| Remark::fact(&note)));
-            unit.notes.insert(PLACE.min(unit.notes.len()), note);
+            if waits > 0 {
+                step.remarks.push(Remark::fact(&note));
+            }
+            step.notes.insert(PLACE.min(step.notes.len()), note);
         }
     }
 
     fn delay_of(&self, step: &Step) -> Option<RolloutDelay> {
-        let service = self.subject(&step.image()?.service).filter(|_| step.action.is_active())?;
+        let service = self.subject(&step.image()?.service)?;
         let policy = &service.policy;
         let batches = batches(policy, step.effect.restarts);
         // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
@@ -290,12 +281,13 @@ impl Planner<'_> {
         let is_one_shot = one_shot::has_finished(service, self.world.tasks(&service.id));
         let monitor = if is_one_shot { Duration::ZERO } else { policy.monitor };
         let least = policy.delay.saturating_mul(waits).saturating_add(monitor);
-        (batches > 0 && !policy.delay.is_zero()).then_some(RolloutDelay { each: policy.delay, waits, least })
+        let is_delayed = step.action.is_active() && batches > 0 && !policy.delay.is_zero();
+        is_delayed.then_some(RolloutDelay { each: policy.delay, waits, least })
     }
 }
 
 /// Describes what the engine does on a failure, and when that is dangerous. Of the tasks, so many restart.
-pub(crate) fn policy_note(service: &Service, restarts: u64) -> Option<String> {
+fn policy_note(service: &Service, restarts: u64) -> Option<String> {
     let policy = &service.policy;
     let count = match service.mode {
         ServiceMode::Replicated(0) | ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => return None,
@@ -338,8 +330,11 @@ fn lost_unnoticed(service: &Service, restarts: u64) -> Option<u64> {
 }
 
 /// Returns the risk of a new image that nothing checks. `health_check` is `None` if it is not known whether the image has one.
-pub(crate) fn unchecked_risk(service: &Service, restarts: u64, health_check: Option<bool>) -> Option<Remark> {
-    let lost = lost_unnoticed(service, restarts).filter(|_| health_check != Some(true) && !service.mode.is_job())?;
+fn unchecked_risk(service: &Service, restarts: u64, health_check: Option<bool>) -> Option<Remark> {
+    if health_check == Some(true) || service.mode.is_job() {
+        return None;
+    }
+    let lost = lost_unnoticed(service, restarts)?;
     let known = if health_check.is_none() { " known" } else { "" };
     Some(Remark::risk(format!(
         "no health check{known}: a bad image can stop {lost} of {restarts} tasks before Docker notices"
@@ -386,8 +381,8 @@ mod tests {
             let task = Task { created, ..sample::task("1", &web, "a", state, seconds_ago) };
             world.apply(Observation::Running { of: None, tasks: vec![task] }, sample::NOW);
             let facts = sample::unanswered(&["r/web:1"]);
-            let unit = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.steps.remove(0);
-            unit.notes.into_iter().find(|note| note.starts_with("downtime")).unwrap_or_default()
+            let step = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.steps.remove(0);
+            step.notes.into_iter().find(|note| note.starts_with("downtime")).unwrap_or_default()
         };
         // It may have been pending for most of the ten minutes since its creation.
         assert_eq!(away(TaskState::Running, 5), "downtime: a stop of ≤ 10s, a pull, unless cached, and the start");

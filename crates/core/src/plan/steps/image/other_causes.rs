@@ -2,11 +2,10 @@
 
 use super::ImageStep;
 use crate::history::{RunVerdict, describe_edits, is_failing, last_good, offered, revisions};
-use crate::image::registry::FactQuery;
 use crate::image::{same, short};
+use crate::plan::Step;
 use crate::plan::finding::{Code, Finding, Severity};
-use crate::plan::planner::{Planner, about};
-use crate::plan::{PlanKind, Step, StepAction};
+use crate::plan::planner::about;
 use crate::swarm::world::{OtherEdit, World};
 use crate::swarm::{GroupKey, HealthState, Service, UpdateState};
 use crate::text::name_list::plural;
@@ -15,43 +14,19 @@ use crate::text::sanitize::{clean, quoted};
 /// Says that only the operator can undo an edit.
 pub(super) const COPY_IS_GONE: &str = "the engine's copy of the revision that worked is gone: deploy the earlier stack file, or use `docker service update`";
 
-impl Planner<'_> {
-    /// Adds these warnings for the steps that write to a service.
-    pub(crate) fn other_causes(&mut self) {
-        let (world, is_rollback) = (self.world, self.kind == PlanKind::Rollback);
-        for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
-            let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
-            if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
-                self.wants.insert(FactQuery::Tasks(service.id.clone()));
-            }
-            self.findings.extend(about_step(world, service, step, is_rollback));
-        }
-        // Only a rollback of the edit is the way out of a rollout that it has paused.
-        for finding in self.findings.iter_mut().filter(|finding| finding.is(Code::RolloutActive)) {
-            let Some(service) = finding.services.first().and_then(|name| world.service_named(name)) else { continue };
-            let restores = self
-                .steps
-                .iter()
-                .filter_map(Step::image)
-                .any(|step| step.service == service.id && step.restore().is_some());
-            match world.other_edit(service).filter(|_| service.is_rollout_paused()) {
-                _ if restores => finding.message = finding.message.replace("the new image", "the earlier revision"),
-                Some(edit) if finding.severity == Severity::Error => {
-                    finding.hint = format!("{} changed: {}", edited(&edit), way_out(world, service, false));
-                }
-                Some(_) => finding.hint.clear(),
-                None => {}
-            }
-        }
+/// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
+pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<String> {
+    if !service.is_rollout_paused() {
+        return None;
     }
+    Some(format!("{} changed: {}", edited(&world.other_edit(service)?), way_out(world, service, false)))
 }
 
-fn about_step(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
-    let Some(image) =
-        step.image().filter(|_| step.effect.restarts > 0 || step.image().is_some_and(|one| one.restore().is_some()))
-    else {
+pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
+    let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
         // Its write replaces no task, but it overwrites the previous spec all the same.
-        return other_edit(world, service, Some("this plan does not undo that")).filter(|_| can_undo(world, service));
+        let warning = other_edit(world, service, Some("this plan does not undo that"))?;
+        return can_undo(world, service).then_some(warning);
     };
     // Its task runs, and that proves nothing.
     if world.state(&service.id) == HealthState::Degraded && is_rollback {
@@ -60,10 +35,11 @@ fn about_step(world: &World, service: &Service, step: &Step, is_rollback: bool) 
     if image.restore().is_some() {
         return not_the_image(world, service, "its present revision").or_else(|| ran_since(world, service, image));
     }
-    let about_target =
-        || edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))));
-    other_edit(world, service, Some(&risk(world, service)))
-        .or_else(|| (is_rollback && !image.keeps_image()).then(about_target)?)
+    let edit = other_edit(world, service, Some(&risk(world, service)));
+    if edit.is_some() || !is_rollback || image.keeps_image() {
+        return edit;
+    }
+    edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))))
 }
 
 /// Warns about an edit of more than the image after which a service has not run well. `effect` is what the plan does to the
@@ -99,8 +75,11 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
 
 /// Warns about a rollback of parts with which a service ran well before it began to fail.
 fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
-    let parts = step.restored_parts().filter(|_| world.state(&service.id).is_trouble() && !is_rolling_out(service))?;
-    revisions(world, &GroupKey::of(service), service).first().filter(|present| present.verdict == RunVerdict::Ran)?;
+    let parts = step.restored_parts()?;
+    let fails = world.state(&service.id).is_trouble() && !is_rolling_out(service);
+    if !fails || revisions(world, &GroupKey::of(service), service).first()?.verdict != RunVerdict::Ran {
+        return None;
+    }
     let message = format!("it ran well after that edit, so {} may not be the cause", clean(&parts));
     Some(about(service, Severity::Warning, Code::NotTheImage, message).hint(find_the_cause(service)))
 }

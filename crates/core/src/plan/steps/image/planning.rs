@@ -4,17 +4,16 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::pace::{Pace, PaceChoice, PaceMeans};
+use super::pace::{Pace, PaceChoice};
 use crate::history::drift::Drift;
-use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here, redone};
+use crate::history::{CandidateSource, RollbackTarget, drift, in_force, landings, ran_here};
 use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::image::{ImageRef, apart, is_equivalent};
 use crate::pins;
-use crate::pins::{EffectiveImage, ImageOrigin, effective};
+use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, PinScope, effective};
 use crate::plan::check;
-use crate::plan::check::ReplacementOrder;
-use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
-use crate::plan::check::planned_update::{PlannedUpdate, one_shot};
+use crate::plan::check::image_check_input::ImageCheckReason;
+use crate::plan::check::planned_update::one_shot;
 use crate::plan::edits::edits;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::options::{
@@ -27,14 +26,45 @@ use crate::plan::{
     StepAction, StepKind, TaskImpact,
 };
 use crate::swarm::{
-    EditableFields, FailureAction, HealthState, NodeLoads, PORTS, STACK_IMAGE, Service, ServiceMode, SpecDifference,
-    SpecField, Task, TaskState, UPDATE_POLICY, UntouchedHash, admits, candidates, member_of, with_image,
+    EditableFields, FailureAction, GroupKey, PORTS, Service, ServiceMode, SpecDifference, SpecField, Task, TaskState,
+    UPDATE_POLICY, UntouchedHash, admits, candidates, member_of, with_image,
 };
 
 impl Planner<'_> {
+    /// Plans the services whose effective pin differs between the edited document and the one in force.
+    pub(crate) fn pins(&mut self, text: &str, set: &BTreeSet<PinScope>) {
+        let before = Self::doc(self.pins_before.as_ref());
+        let after = pins::read(text);
+        if !before.means_as(&after) {
+            self.pins_after = Some(text.to_owned());
+        }
+        let mut touched = BTreeSet::new();
+        for service in self.world.members(self.group) {
+            let is_set = after.effective(self.group, service).is_some_and(|(key, _)| set.contains(key));
+            if !is_set && pins_alike(&before, &after, self.group, service) {
+                continue;
+            }
+            touched.insert(service.name.clone());
+            let effective = effective(self.group, &after, &before, service, self.world, self.facts);
+            let floating = after.rules_for(self.group, service).floating.unwrap_or(false);
+            self.pin(service, &effective, floating);
+        }
+        if !touched.is_empty() {
+            self.wants.extend(check::queries(self.group, &after, self.world, self.facts));
+        }
+        let beside = !before.same_beside(&after);
+        for placed in check::document(self.group, &after, self.world, self.facts) {
+            let is_edited = beside || placed.key.is_none_or(|key| before.pins.get(&key) != after.pins.get(&key));
+            if is_edited || placed.finding.services.iter().any(|service| touched.contains(service)) {
+                self.findings.push(placed.finding);
+            }
+        }
+        self.findings.extend(pins::edit_findings(self.group, &before, &after, set, self.world));
+    }
+
     /// Plans a service whose effective image differs from that of the document in force, or that is no
     /// longer pinned.
-    pub(crate) fn wish(&mut self, service: &Service, effective: &EffectiveImage, floating: bool) {
+    fn pin(&mut self, service: &Service, effective: &EffectiveImage, floating: bool) {
         let version = effective.version.as_deref().unwrap_or_default();
         let reason = match &effective.origin {
             ImageOrigin::Pin(key) => format!("by {key}"),
@@ -42,21 +72,25 @@ impl Planner<'_> {
             ImageOrigin::FallBack => format!("no longer pinned: falls back to the manifest's image for {version}"),
             ImageOrigin::Runs => "no longer pinned: keeps its image".to_owned(),
         };
-        let stays = |work: &mut Self, action, reasons| work.push(service, &service.places.clone(), action, reasons);
         if effective.asking {
             self.wants.insert(FactQuery::Versions);
         }
         if effective.origin == ImageOrigin::Runs {
-            return stays(self, StepAction::None, vec![reason]);
+            return self.push(service, &service.places, StepAction::None, vec![reason]);
         }
         let image = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok());
-        let Some(image) = image else { return stays(self, StepAction::Blocked, vec![reason]) };
+        let Some(image) = image else { return self.push(service, &service.places, StepAction::Blocked, vec![reason]) };
         if is_equivalent(service.image(), &image.text) {
             if let Some(said) = check::running_image_checks::by_tag(&image) {
                 let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);
                 self.findings.push(finding.hint(said.hint));
             }
-            return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
+            return self.push(
+                service,
+                &service.places,
+                StepAction::None,
+                vec![reason, "already has this image".into()],
+            );
         }
         let fact = self.facts.image(&image.text);
         self.want(FactQuery::Image(image.text.clone()));
@@ -66,7 +100,12 @@ impl Planner<'_> {
             _ => image.text.clone(),
         };
         if is_equivalent(service.image(), &target_text) {
-            return stays(self, StepAction::None, vec![reason, "already has this image".into()]);
+            return self.push(
+                service,
+                &service.places,
+                StepAction::None,
+                vec![reason, "already has this image".into()],
+            );
         }
         if let Fact::Known { via: FactSource::Registry, .. } = fact {
             // Nodes pull as the engine does, so the engine's answer counts as well.
@@ -87,16 +126,15 @@ impl Planner<'_> {
 
     /// Returns whether an image that no registry confirms counts as a local one, and adds the warning about that.
     fn takes_as_local(&mut self, service: &Service, image: &ImageRef) -> bool {
-        let (doc, world, facts) = (Self::doc(self.pins_after.as_ref()), self.world, self.facts);
-        let by = ImageCheckReason::Pin(&doc);
-        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image, by };
-        let queries = check::local_images::queries(&case, service).into_iter();
-        self.wants.extend(queries.filter(|query| !check::is_answered(query, facts)));
-        let found = case.each(|service| check::local_images::assess(&case, service));
-        let is_local = !found.is_empty();
+        let doc = Self::doc(self.pins_after.as_ref());
+        let case = self.check_input(service, image, ImageCheckReason::Pin(&doc));
+        self.want_all(check::local_images::queries(&case, service));
+        let Some(warning) = check::local_images::assess(&case, service) else { return false };
         // The images of edited pins are checked with their document.
-        self.findings.extend(found.into_iter().filter(|_| self.kind != PlanKind::Pin));
-        is_local
+        if self.kind != PlanKind::Pin {
+            self.findings.push(warning.about(&[service], self.world));
+        }
+        true
     }
 
     /// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.
@@ -135,7 +173,7 @@ impl Planner<'_> {
         self.push_with_parts(service, target, action, reasons, None);
     }
 
-    /// Adds a step. Its findings about nodes and policy are added once all steps are known.
+    /// Adds a step. Its notes, and its findings about nodes and policy, are added once all steps are known.
     pub(super) fn push_with_parts(
         &mut self,
         service: &Service,
@@ -165,7 +203,9 @@ impl Planner<'_> {
             parts,
             ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
         };
-        image.pace = (action == StepAction::Rollback).then(|| self.pace(service, target, &image)).flatten();
+        if action == StepAction::Rollback {
+            image.pace = self.pace(service, target, &image);
+        }
         if result.is_some() || image.pace.is_some() {
             let policy = image.pace.map_or_else(|| service.policy.clone(), |pace| pace.policy(&service.policy));
             self.projected.insert(service.id.clone(), Service { policy, ..result.unwrap_or_else(|| service.clone()) });
@@ -181,17 +221,14 @@ impl Planner<'_> {
             // Only with the history is it known whether the rest of the tasks' specs is that of the service.
             self.want_history(service);
         }
-        let mut step = Step {
+        self.targets.insert(service.id.clone(), target.clone());
+        self.steps.push(Step {
             member: member_of(service),
             hosts: self.world.all_hosts(service).join(","),
             reasons,
             effect,
             ..Step::new(&service.name, action, StepKind::Image(image))
-        };
-        if action.is_active() {
-            self.annotate(&mut step, service, target);
-        }
-        self.steps.push(step);
+        });
     }
 
     /// Returns the tasks of a service as a step meets them. One with other ports than the step leaves is replaced whatever its
@@ -203,17 +240,13 @@ impl Planner<'_> {
         }
         let restores_ports = step.parts.iter().flat_map(|parts| parts.others(true)).any(|part| part.key.path == PORTS);
         let other = Arc::new(UntouchedHash(PORTS.to_owned()));
-        let has_ports = |task: &Task| (task.created < service.last_update()) == restores_ports;
-        tasks
-            .iter()
-            .map(|task| Task {
-                rest: if has_ports(task) { task.rest.clone() } else { Some(Arc::clone(&other)) },
-                ..task.clone()
-            })
-            .collect()
+        let mut tasks = tasks.to_vec();
+        for task in tasks.iter_mut().filter(|task| (task.created < service.last_update()) != restores_ports) {
+            task.rest = Some(Arc::clone(&other));
+        }
+        tasks.into()
     }
 
-    /// Returns the pace of a rollback, and how it is kept.
     fn pace(&mut self, service: &Service, target: &EditableFields, step: &ImageStep) -> Option<Pace> {
         let start_first = match self.options.replacing {
             UpdateOrderOption::StartFirst if forbids_start_first(service).is_none() => Some(true),
@@ -222,8 +255,10 @@ impl Planner<'_> {
         };
         let choice = PaceChoice { all_at_once: self.options.rollback.all_at_once, start_first };
         // A one-shot that has run has no tasks to replace.
-        let pace =
-            Pace::of(service, choice).filter(|_| !one_shot::has_finished(service, self.world.tasks(&service.id)))?;
+        if one_shot::has_finished(service, self.world.tasks(&service.id)) {
+            return None;
+        }
+        let pace = Pace::of(service, choice)?;
         // See `Task::AWAITED_STOP`.
         let is_slow =
             self.world.tasks(&service.id).iter().any(|task| task.desired <= TaskState::Running && task.is_unplaced());
@@ -252,49 +287,6 @@ impl Planner<'_> {
         places.landings(self.world, service, &target.image)
     }
 
-    /// Adds the findings about the circumstances of a step: its nodes, a running rollout, the update
-    /// policy, the owner.
-    pub(crate) fn place_findings(&mut self, at: usize, loads: &NodeLoads<'_>) {
-        let unit = &self.steps[at];
-        // The checks of another number of replicas are made with its step.
-        let Some(image) = unit.image().filter(|_| unit.action != StepAction::None) else {
-            return;
-        };
-        let Some(service) = self.subject(&image.service) else { return };
-        // A task that stays needs no room beside it, as on the way back from an update that never found any. One that
-        // fails makes room by itself.
-        let state = self.world.state(&service.id);
-        let fails = state.is_loop() || matches!(state, HealthState::Failing | HealthState::Paused);
-        let target = redone(&service.places, &image.edits, &image.to.image);
-        let by_policy =
-            || has_start_first(&target).unwrap_or(service.policy.start_first && target.update == service.places.update);
-        let starts_first = image.pace.map_or_else(by_policy, |pace| pace.start_first);
-        let order = match (service.policy.start_first && starts_first, image.starts_first()) {
-            _ if unit.effect.restarts == 0 || fails => ReplacementOrder::StopFirst,
-            (true, _) => ReplacementOrder::StartFirst,
-            (false, true) => ReplacementOrder::StartFirstChosen,
-            (false, false) => ReplacementOrder::StopFirst,
-        };
-        let (back, restarts) = (self.kind == PlanKind::Rollback, unit.effect.restarts > 0);
-        let update = PlannedUpdate { service, target: &target, order, back, restarts };
-        let mut found = check::planned_update::check(self.group, &update, self.world, loads);
-        found.extend(check::database_order::check(service, starts_first, self.world).into_iter().filter(|_| restarts));
-        found.extend(self.stack_file_note(service, image));
-        if image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy || pace.all_at_once) {
-            // That finding is about the update policy; the notes say what this pace costs.
-            found.retain(|finding| !finding.is(Code::DangerousPolicy));
-        }
-        self.findings.extend(found);
-    }
-
-    /// Says that the next deploy of a stack brings back the parts that a step restores.
-    fn stack_file_note(&self, service: &Service, step: &ImageStep) -> Option<Finding> {
-        step.restored_parts().filter(|_| service.label(STACK_IMAGE).is_some())?;
-        let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
-        let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
-        Some(finding.hint("`Y` in the console copies what to change there"))
-    }
-
     /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
     /// policy does not have it yet, and nothing forbids it.
     pub(crate) fn switches_to_start_first(&self, service: &Service) -> bool {
@@ -304,7 +296,7 @@ impl Planner<'_> {
     }
 
     /// Returns the target with the chosen update order.
-    pub(crate) fn replaced(&self, service: &Service, target: &EditableFields) -> EditableFields {
+    fn replaced(&self, service: &Service, target: &EditableFields) -> EditableFields {
         if self.switches_to_start_first(service) {
             return with_order(target, "start-first");
         }
@@ -324,17 +316,17 @@ impl Planner<'_> {
     }
 
     /// Returns the source of the registry credentials for an update.
-    pub(crate) fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
+    fn credentials(&mut self, service: &Service, target: &str) -> CredentialOrigin {
         let (Ok(from), Ok(to)) = (ImageRef::parse(service.image()), ImageRef::parse(target)) else {
             return CredentialOrigin::Stored;
         };
         let moves = from.host != to.host;
-        let previous = || service.previous.as_ref().and_then(|previous| ImageRef::parse(&previous.image).ok());
+        let previous = service.previous.as_ref().and_then(|previous| ImageRef::parse(&previous.image).ok());
         match (self.options.sending, self.kind) {
             (CredentialPolicy::Operator, _) if self.has_login(&to.host) => CredentialOrigin::Operator,
             // A rollback never needs the operator's credentials: the engine keeps those of the previous
             // spec.
-            (_, PlanKind::Rollback) if moves && previous().is_some_and(|previous| previous.host == to.host) => {
+            (_, PlanKind::Rollback) if moves && previous.is_some_and(|previous| previous.host == to.host) => {
                 CredentialOrigin::Previous
             }
             (CredentialPolicy::Auto, PlanKind::Pin | PlanKind::Redeploy) if self.has_login(&to.host) && moves => {
@@ -351,56 +343,59 @@ impl Planner<'_> {
         self.facts.login(host).known().copied().unwrap_or(false)
     }
 
-    /// Plans a restart of the tasks of the services in a scope.
-    pub(crate) fn again(&mut self, scope: &Scope, by: RedeployImage) {
+    pub(crate) fn redeploy(&mut self, scope: &Scope, by: RedeployImage) {
         let services = self.in_scope(scope);
         for service in &services {
-            self.again_one(service, by);
+            self.redeploy_service(service, by);
         }
         if services.is_empty() {
-            let finding = Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), "no such service");
-            self.findings.push(finding.hint("run `pinnace status` to list the services"));
+            self.raise(
+                Severity::Info,
+                Code::NothingToDo,
+                "no such service",
+                "run `pinnace status` to list the services",
+            );
         }
     }
 
-    fn again_one(&mut self, service: &Service, by: RedeployImage) {
-        let stays =
-            |work: &mut Self, action, why: &str| work.push(service, &service.places.clone(), action, vec![why.into()]);
+    fn redeploy_service(&mut self, service: &Service, by: RedeployImage) {
         if matches!(service.mode, ServiceMode::Replicated(0)) {
-            return stays(self, StepAction::None, "stopped: no task restarts");
+            return self.push(service, &service.places, StepAction::None, vec!["stopped: no task restarts".into()]);
         }
         let Ok(image) = ImageRef::parse(service.image()) else {
-            return stays(self, StepAction::Blocked, "its image is not a valid reference");
+            return self.push(
+                service,
+                &service.places,
+                StepAction::Blocked,
+                vec!["its image is not a valid reference".into()],
+            );
         };
         // Each node resolves a bare tag on its own: a redeploy pins the digest.
         let asks = by == RedeployImage::Tag || image.digest.is_none();
         let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
         let fact = self.facts.image(&named.text);
         self.want(FactQuery::Image(named.text.clone()));
-        let known = fact.known();
-        let (target, reason) = match known.filter(|_| asks).map(|fact| named.pinned(&fact.digest)) {
-            Some(text) if text != image.text => {
-                let platforms = known.and_then(|fact| fact.platforms.clone());
-                let same = image.digest.as_ref().is_none_or(|digest| known.is_some_and(|fact| fact.digest == *digest));
-                let why = if same {
+        let resolved = if asks { fact.known() } else { None };
+        let (target, reason) = match resolved {
+            Some(now) if named.pinned(&now.digest) != image.text => {
+                let why = if image.digest.as_ref().is_none_or(|digest| *digest == now.digest) {
                     "redeploys, with the digest that its tag names now"
                 } else {
                     "redeploys, with the image that its tag names now"
                 };
-                (with_image(&service.places, &text, platforms.as_deref()), why)
+                (with_image(&service.places, &named.pinned(&now.digest), now.platforms.as_deref()), why)
             }
-            Some(_) => (once_more(&service.places), "redeploys: its tag still names the same image"),
+            Some(_) => (with_restart(&service.places), "redeploys: its tag still names the same image"),
             None if by == RedeployImage::Tag => {
                 (service.places.clone(), "the image that its tag names now is not known")
             }
-            None if image.digest.is_none() => (once_more(&service.places), "redeploys, by tag only"),
-            None => (once_more(&service.places), "redeploys, with the same digest"),
+            None if image.digest.is_none() => (with_restart(&service.places), "redeploys, by tag only"),
+            None => (with_restart(&service.places), "redeploys, with the same digest"),
         };
         let doc = Self::doc(self.pins_before.as_ref());
         let (same, needs_registry) = (target.image == service.image(), by == RedeployImage::Tag);
         let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&doc) };
-        let (world, facts) = (self.world, self.facts);
-        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image: &named, by };
+        let case = self.check_input(service, &named, by);
         let ran = same || ran_here(self.world, self.group, service, &target.image);
         let mut is_blocked = check::blocks(&named, fact, ran);
         match fact.failed() {
@@ -432,8 +427,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Plans how the drift of the services of a scope is resolved.
-    pub(crate) fn settle(&mut self, scope: &Scope, how: DriftResolution) {
+    pub(crate) fn resolve_drift(&mut self, scope: &Scope, how: DriftResolution) {
         let in_force = in_force(self.group, self.world);
         let mut drifted: Vec<(Service, Drift)> = Vec::new();
         for service in self.in_scope(scope) {
@@ -451,15 +445,18 @@ impl Planner<'_> {
         }
         if drifted.is_empty() && self.accepts.is_empty() && self.wants.is_empty() {
             let message = "nothing to do: every pinned service has the image of its pin";
-            let finding = Finding::new(Severity::Info, Code::NothingToDo, self.group.to_string(), message);
-            self.findings.push(finding.hint("edit the pins to change an image"));
-            return;
+            return self.raise(Severity::Info, Code::NothingToDo, message, "edit the pins to change an image");
         }
         for (service, drift) in &drifted {
-            self.tell(service, drift, how);
-            if how == DriftResolution::Back {
+            let (due, has) = apart(&drift.due, &drift.has);
+            let key = &drift.key;
+            let message = if how == DriftResolution::Back {
                 self.back_to_pin(service, drift);
-            }
+                format!("rolls back from {has} to {due} ({key}); it was {}", drift.describe())
+            } else {
+                format!("{key} changes from {due} to {has}; the service was {}", drift.describe())
+            };
+            self.findings.push(about(service, Severity::Info, Code::Drifted, message));
         }
         if how == DriftResolution::Accept && !drifted.is_empty() {
             self.accept(&drifted);
@@ -479,22 +476,11 @@ impl Planner<'_> {
         }
     }
 
-    fn tell(&mut self, service: &Service, drift: &Drift, how: DriftResolution) {
-        let ((due, has), key) = (apart(&drift.due, &drift.has), &drift.key);
-        let message = match how {
-            DriftResolution::Back => format!("rolls back from {has} to {due} ({key}); it was {}", drift.describe()),
-            DriftResolution::Accept => {
-                format!("{key} changes from {due} to {has}; the service was {}", drift.describe())
-            }
-        };
-        self.findings.push(about(service, Severity::Info, Code::Drifted, message));
-    }
-
     fn back_to_pin(&mut self, service: &Service, drift: &Drift) {
         if let Some(places) = drift.places.clone() {
             let source = CandidateSource::Pin(drift.key.clone());
             return self
-                .back_unit(service, &RollbackTarget { places, source, undoes: None, at: drift.right, revision: None });
+                .roll_back(service, &RollbackTarget { places, source, undoes: None, at: drift.right, revision: None });
         }
         let in_force = in_force(self.group, self.world);
         let floating = in_force.rules_for(self.group, service).floating.unwrap_or(false);
@@ -502,7 +488,7 @@ impl Planner<'_> {
         if let Some(image) = effective.image.as_deref().and_then(|text| ImageRef::parse(text).ok()) {
             self.check_provenance(service, &image);
         }
-        self.wish(service, &effective, floating);
+        self.pin(service, &effective, floating);
     }
 
     /// Writes the running images into the pins. If all services that a pin covers drifted to the same
@@ -519,6 +505,17 @@ impl Planner<'_> {
         }
         self.pins_after = Some(text);
     }
+}
+
+/// Returns whether two documents agree on all that decides which image a service runs.
+fn pins_alike(one: &PinDoc, other: &PinDoc, group: &GroupKey, service: &Service) -> bool {
+    let [one, other] = [one, other].map(|doc| {
+        let (_, image) = doc.effective(group, service)?;
+        let versions = [&doc.postgres_version, &doc.spock_version].map(|text| text.as_deref().unwrap_or_default());
+        let floating = doc.rules_for(group, service).floating.unwrap_or(false);
+        Some((image, floating, if image == pins::MANIFEST { versions } else { [""; 2] }))
+    });
+    one == other
 }
 
 /// Returns whether a step gives a service exactly the engine's previous spec.
@@ -574,7 +571,7 @@ pub(crate) fn matches_beside_platforms(task: &Task, service: &Service, target: &
 }
 
 /// Returns the same fields with the force counter incremented, so that the tasks restart.
-fn once_more(now: &EditableFields) -> EditableFields {
+fn with_restart(now: &EditableFields) -> EditableFields {
     let count = now.force_count();
     EditableFields { force: SpecField { value: Some((count + 1).into()), ..now.force.clone() }, ..now.clone() }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::other_causes::other_edit;
+use super::rollback_targets::{DeadEnd, Targets};
 use crate::history::{
     CandidateSource, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
     is_known_beside_journal, queries, steps, undoes_rollback,
@@ -12,28 +13,21 @@ use crate::image::registry::FactQuery;
 use crate::pins;
 use crate::pins::{PinDoc, PinScope, means};
 use crate::plan::check;
-use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
+use crate::plan::check::image_check_input::ImageCheckReason;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::is_last_resort;
 use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target};
 use crate::swarm::id::ChangeId;
-use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, SpecDifference, member_of};
-
-/// Warns about a rollback to an image that is not known to have run in the service.
-fn not_known_to_run(case: &ImageCheckInput<'_>) -> Finding {
-    let message = format!("{} is not known to have run here", case.image.short(false));
-    case.all(Severity::Warning, Code::NotKnownToRun, message)
-        .hint("choose an image that ran (`B`), or make sure of this one: `h` shows the history, `l` the logs")
-}
+use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, member_of};
 
 /// Says that a failing service was deployed again with a tag that may name another build now.
 fn built_again(service: &Service) -> Option<Finding> {
     let image = ImageRef::parse(service.image()).ok().filter(|image| image.digest.is_none() && !image.is_id())?;
-    service
-        .previous
-        .as_ref()
-        .filter(|previous| previous.image == image.text && previous.force_count() != service.places.force_count())?;
+    let previous = service.previous.as_ref()?;
+    if previous.image != image.text || previous.force_count() == service.places.force_count() {
+        return None;
+    }
     let message = format!(
         "it was deployed again by the tag {}: if that was built again, the swarm has no name for the earlier build",
         image.short(true)
@@ -64,103 +58,90 @@ impl Planner<'_> {
         }
         // Members that do not stream count as failing.
         self.survey(self.group, |service| scope.names(&service.member, &service.name));
+        let mut dead_ends = Vec::new();
         let mut ways = match to {
             Some(RollbackChoice::Change(change)) => self.before_change(scope, change),
             Some(RollbackChoice::Image(text)) => self.chosen(scope, text),
             Some(RollbackChoice::Revision(id)) => self.named_revision(scope, id),
-            None => self.default_targets(scope),
+            None => self.default_targets(scope, &mut dead_ends),
         };
         for (service, way) in &ways {
             if to.is_none() && way.places.image != service.image() {
                 self.wants.extend(way.digest_queries(self.world, self.facts, self.group, service));
             }
-            self.back_unit(service, way);
+            self.roll_back(service, way);
         }
         if to.is_none() {
-            // Without a target, an edit of something else may be what the operator wants undone.
-            let world = self.world;
-            let is_left = |service: &&Service| scope.holds(service) && ways.iter().all(|(one, _)| one.id != service.id);
-            // A service whose way back is gone has said so.
-            let is_said =
-                self.findings.iter().any(|finding| finding.is(Code::NoWayBack) && finding.severity == Severity::Error);
-            let left = world.members(self.group).filter(is_left).filter(|_| !is_said);
-            self.findings.extend(left.filter_map(|service| other_edit(world, service, None)));
-            let left = world.members(self.group).filter(is_left);
-            self.findings.extend(left.filter(|service| world.state(&service.id).is_trouble()).filter_map(built_again));
-            if let ([service], []) = (self.in_scope(scope).as_slice(), ways.as_slice()) {
-                self.offer_parts(scope, service);
-            }
+            self.explain_left_out(scope, &ways, dead_ends);
             self.join_failing();
         }
         self.check_choices();
         // A pin goes back only with its image.
-        let keeps_image = |service: &Service| {
-            self.steps.iter().filter_map(Step::image).any(|step| step.service == service.id && step.keeps_image())
-        };
-        ways.retain(|(service, _)| !keeps_image(service));
+        for step in self.steps.iter().filter_map(Step::image).filter(|step| step.keeps_image()) {
+            ways.retain(|(service, _)| service.id != step.service);
+        }
         self.pins_back(&ways);
     }
 
-    /// Lists the parts that changed in a service without an earlier image. None of them is taken unless the operator says so.
-    fn offer_parts(&mut self, scope: &Scope, service: &Service) {
-        self.want_history(service);
-        let way = RollbackTarget {
-            places: service.places.clone(),
-            source: CandidateSource::Now,
-            undoes: None,
-            at: None,
-            revision: None,
-        };
-        let Some(chosen) = self.choose_parts(service, &way) else { return };
-        let is_moot = |finding: &Finding| {
-            let is_its = finding.subject == service.name || !matches!(scope, Scope::Services(_));
-            is_its && [Code::NoWayBack, Code::NothingToDo, Code::OtherEdit].into_iter().any(|code| finding.is(code))
-        };
-        if chosen.parts.restore.is_some() {
-            self.findings.retain(|finding| !is_moot(finding));
-        } else if let Some(finding) =
-            self.findings.iter_mut().find(|one| one.is(Code::NoWayBack) || (one.is(Code::NothingToDo) && is_moot(one)))
-        {
-            let how = if self.options.rollback.image_only {
-                "`--with all` instead of `--image-only`"
-            } else {
-                "`*` (`--with all`)"
-            };
-            finding.hint = format!("{} changed: {how} takes that back", chosen.parts.describe(false));
+    /// Says why services stay as they are. An edit of something else than the image may be what the operator wants undone, so
+    /// a single service gets a step that lists its changed parts. None of them is taken unless the operator says so.
+    fn explain_left_out(&mut self, scope: &Scope, ways: &Targets, dead_ends: Vec<DeadEnd>) {
+        let world = self.world;
+        let mut left: Vec<&Service> = world.members(self.group).filter(|service| scope.holds(service)).collect();
+        left.retain(|service| ways.iter().all(|(going, _)| going.id != service.id));
+        let failing = left.iter().copied().filter(|service| world.state(&service.id).is_trouble());
+        self.findings.extend(failing.filter_map(built_again));
+        let mut offer = None;
+        if let ([service], []) = (left.as_slice(), ways.as_slice()) {
+            self.want_history(service);
+            let places = service.places.clone();
+            let way = RollbackTarget { places, source: CandidateSource::Now, undoes: None, at: None, revision: None };
+            if let Some(chosen) = self.choose_parts(service, &way) {
+                let image_only = self.options.rollback.image_only;
+                let how = if image_only { "`--with all` instead of `--image-only`" } else { "`*` (`--with all`)" };
+                offer = Some(format!("{} changed: {how} takes that back", chosen.parts.describe(false)));
+                let restores = chosen.parts.restore.is_some();
+                let reasons = stays(&chosen.parts).into_iter().collect();
+                self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
+                if restores {
+                    return;
+                }
+            }
         }
-        let reasons = stays(&chosen.parts).into_iter().collect();
-        self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
+        let findings = self.dead_end_findings(scope, dead_ends, !ways.is_empty(), offer.as_deref());
+        // An error says already that the way back is gone.
+        if findings.iter().all(|finding| finding.severity != Severity::Error) {
+            self.findings.extend(left.iter().filter_map(|service| other_edit(world, service, None)));
+        }
+        self.findings.extend(findings);
     }
 
     /// Marks the steps that are posted one after another and watched together: in an incident, all but those of databases.
     fn join_failing(&mut self) {
-        let world = self.world;
-        let joins = |step: &Step| {
-            let service =
-                step.image().filter(|image| image.pace.is_some()).and_then(|image| world.services.get(&image.service));
-            service
-                .filter(|service| Database::of(service).is_none())
-                .map(|service| world.state(&service.id).is_trouble())
-        };
-        let troubled: Vec<bool> = self.steps.iter().filter_map(joins).collect();
-        if troubled.len() > 1 && troubled.contains(&true) && self.options.order.is_empty() {
-            for step in self.steps.iter_mut().filter(|step| joins(step).is_some()) {
-                step.image_mut()
-                    .and_then(|image| image.pace.as_mut())
-                    .into_iter()
-                    .for_each(|pace| pace.together = true);
+        let mut paces = Vec::new();
+        let mut is_incident = false;
+        for image in self.steps.iter_mut().filter_map(Step::image_mut) {
+            if let Some(pace) = &mut image.pace
+                && self.world.services.get(&image.service).is_some_and(|service| Database::of(service).is_none())
+            {
+                is_incident |= self.world.state(&image.service).is_trouble();
+                paces.push(pace);
+            }
+        }
+        if is_incident && paces.len() > 1 && self.options.order.is_empty() {
+            for pace in paces {
+                pace.together = true;
             }
         }
     }
 
-    /// Plans the rollback of one service.
-    pub(crate) fn back_unit(&mut self, service: &Service, way: &RollbackTarget) {
+    pub(crate) fn roll_back(&mut self, service: &Service, way: &RollbackTarget) {
         let chosen = self.choose_parts(service, way);
         let places = chosen.as_ref().map_or(&way.places, |chosen| &chosen.places).clone();
         let past = evidence(self.world, self.group, service, &places.image);
         let mut reasons = vec![way.describe(&past)];
         let Ok(image) = ImageRef::parse(&places.image) else {
-            return self.push(service, &service.places.clone(), StepAction::Blocked, reasons);
+            return self.push(service, &service.places, StepAction::Blocked, reasons);
         };
         let unknown = past.verdict == RunVerdict::NotKnown;
         // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
@@ -180,37 +161,37 @@ impl Planner<'_> {
         }
         if way.source == CandidateSource::EnginePrevious {
             // A stack deploy writes the image into a label too.
-            let is_listed =
-                |path: &str| chosen.iter().flat_map(|chosen| &chosen.parts.list).any(|part| part.key.path == path);
-            let is_news = |part: &&SpecDifference| {
-                !part.is_in_template() && part.names != [STACK_IMAGE] && !is_listed(&part.path)
-            };
-            let others: Vec<SpecDifference> = service.previous_differs.iter().filter(is_news).cloned().collect();
+            let mut others = service.previous_differs.to_vec();
+            others.retain(|part| !part.is_in_template() && part.names != [STACK_IMAGE]);
+            if let Some(chosen) = &chosen {
+                others.retain(|other| chosen.parts.list.iter().all(|part| part.key.path != other.path));
+            }
             if !others.is_empty() {
                 reasons.push(format!("also changed, and not restored: {}", describe_edits(&others)));
             }
         }
         let action = if is_update { StepAction::Update } else { StepAction::Rollback };
         self.push_with_parts(service, &places, action, reasons, chosen);
-        if let Some(unit) =
-            self.steps.last_mut().filter(|unit| unit.action != StepAction::None).and_then(Step::image_mut)
+        if let Some(step) =
+            self.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
         {
             let undoes_image = !keeps_image && undoes_rollback(self.world, self.group, service, &places.image);
             // The change that is named was a rollback if it restored a revision.
             let of_change =
                 way.undoes.as_ref().and_then(|change| self.world.history(self.group).find(change)?.record.as_ref());
             let undone = of_change.and_then(|record| record.plan.image_update(&service.id)).map(|placed| placed.image);
-            unit.undoes_rollback =
+            step.undoes_rollback =
                 undoes_image || undone.is_some_and(|step| step.restore().is_some() && !step.undoes_rollback);
         }
     }
 
-    /// Adds the findings about the image of a rollback.
     fn check_image(&mut self, service: &Service, way: &RollbackTarget, image: &ImageRef) {
-        let (world, facts) = (self.world, self.facts);
+        let Self { world, facts, .. } = *self;
         let (fact, past) = (facts.image(&image.text), evidence(world, self.group, service, &image.text));
         self.want(FactQuery::Image(image.text.clone()));
-        if let Some(fact) = fact.known().filter(|_| image.digest.is_none()) {
+        if image.digest.is_none()
+            && let Some(fact) = fact.known()
+        {
             let message = format!(
                 "rolls back to a tag without a digest: a node that pulls it gets what the tag names now, @{}",
                 fact.digest.short()
@@ -223,18 +204,26 @@ impl Planner<'_> {
         // In another instance it runs on other data: the checks apply as for a new image.
         let is_new = way.source == CandidateSource::Registry || unknown || past.in_sibling;
         let by = if is_new { ImageCheckReason::Pin(&in_force) } else { ImageCheckReason::Back };
-        let case = ImageCheckInput { group: self.group, services: vec![service], world, facts, image, by };
+        let case = self.check_input(service, image, by);
         let mut found = check::about_image(&case);
         if way.source != CandidateSource::Registry {
             // What the service had stays within reach, also if it is older than the rules of trust.
             found.retain(|finding| !finding.is(Code::NotSigned));
-            found.extend(unknown.then(|| not_known_to_run(&case)));
-            found.extend(check::failed_before(&case).into_iter().filter(|_| !has_run));
+            if unknown {
+                let message = format!("{} is not known to have run here", image.short(false));
+                let hint =
+                    "choose an image that ran (`B`), or make sure of this one: `h` shows the history, `l` the logs";
+                found.push(case.all(Severity::Warning, Code::NotKnownToRun, message).hint(hint));
+            }
+            if !has_run {
+                found.extend(check::failed_before(&case));
+            }
             // A tag that was chosen from the registry's list is nobody's claim.
             self.check_provenance(service, image);
         }
-        let queries = check::local_images::queries(&case, service).into_iter();
-        self.wants.extend(queries.filter(|query| is_new && !check::is_answered(query, facts)));
+        if is_new {
+            self.want_all(check::local_images::queries(&case, service));
+        }
         self.findings.extend(found);
         if fact.failed().is_some() {
             // Without the registry's answer, the service's history decides whether a rollback to this image is allowed.
@@ -249,24 +238,17 @@ impl Planner<'_> {
 
     /// Says that a revision is not known to have run, or failed. `is_unsaid` is unset if a warning about its image says so.
     fn check_revision(&mut self, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
-        let (severity, code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {
-            _ if self.has_nothing_to_lose(service, way) => (
-                Severity::Info,
-                Code::NotKnownToRun,
-                "nothing shows any more whether the previous spec worked; if it did not, the copy of what did is gone",
-            ),
-            Some(RunVerdict::NotKnown) if is_unsaid => {
-                (Severity::Warning, Code::NotKnownToRun, "this revision is not known to have run")
-            }
-            Some(RunVerdict::FailedHere) => (Severity::Warning, Code::FailedHere, "this revision failed here before"),
+        if self.has_nothing_to_lose(service, way) {
+            let message = "it is not known whether this revision worked";
+            return self.findings.push(about(service, Severity::Info, Code::NotKnownToRun, message));
+        }
+        let (code, message) = match way.revision.as_ref().map(|revision| revision.verdict) {
+            Some(RunVerdict::NotKnown) if is_unsaid => (Code::NotKnownToRun, "this revision is not known to have run"),
+            Some(RunVerdict::FailedHere) => (Code::FailedHere, "this revision failed here before"),
             _ => return,
         };
-        let hint = if severity == Severity::Info {
-            ""
-        } else {
-            "make sure of it: `B` lists the revisions, `l` shows the logs"
-        };
-        self.findings.push(about(service, severity, code, message).hint(hint));
+        let hint = "make sure of it: `B` lists the revisions, `l` shows the logs";
+        self.findings.push(about(service, Severity::Warning, code, message).hint(hint));
     }
 
     pub(crate) fn in_scope(&self, scope: &Scope) -> Vec<Service> {
@@ -338,11 +320,8 @@ impl Planner<'_> {
 
     /// Returns whether every service that a key covers is rolled back, so that the key may change.
     fn alone(&self, key: &PinScope, ways: &[(Service, RollbackTarget)]) -> bool {
-        let covered = |service: &&Service| pins::covers(key, self.group, service);
-        self.world
-            .members(self.group)
-            .filter(covered)
-            .all(|service| ways.iter().any(|(going, _)| going.id == service.id))
+        let mut covered = self.world.members(self.group).filter(|service| pins::covers(key, self.group, service));
+        covered.all(|service| ways.iter().any(|(going, _)| going.id == service.id))
     }
 
     /// Returns the key that pins this service and no other: the one in force if it does, otherwise a new

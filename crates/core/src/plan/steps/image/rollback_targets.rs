@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::other_causes::COPY_IS_GONE;
 use crate::history::{
-    CandidateSource, RollbackTarget, RunVerdict, TargetSearch, earlier, has_own_trouble, image_way_back, journal_way,
-    queries, revisions, steps, way_back,
+    CandidateSource, RollbackCandidate, RollbackTarget, RunVerdict, TargetSearch, earlier, has_own_trouble,
+    image_way_back, journal_way, queries, revisions, steps, way_back,
 };
 use crate::image::Digest;
 use crate::image::registry::FactQuery;
@@ -29,15 +29,21 @@ const NAMED: usize = 6;
 /// Services with what they go back to.
 pub(super) type Targets = Vec<(Service, RollbackTarget)>;
 
+/// A part of a rollback's scope that has nothing to go back to.
+pub(super) struct DeadEnd {
+    scope: Scope,
+    /// The change that has rolled it back already.
+    rolled_back_by: Option<ChangeId>,
+    services: Vec<String>,
+}
+
 impl Planner<'_> {
     /// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
-    pub(super) fn default_targets(&mut self, scope: &Scope) -> Targets {
+    pub(super) fn default_targets(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
         if let Scope::Services(names) = scope {
             // Each of them was chosen, whatever changed last in the others.
-            let each = names.iter().flat_map(|name| self.default_targets(&Scope::Service(name.clone())));
-            let found: Vec<_> = each.collect();
-            self.join_no_way_back(!found.is_empty());
-            return found;
+            let scopes = names.iter().cloned().map(Scope::Service);
+            return scopes.flat_map(|scope| self.default_targets(&scope, dead_ends)).collect();
         }
         let (world, services) = (self.world, self.in_scope(scope));
         let is_alone = services.len() == 1;
@@ -54,7 +60,7 @@ impl Planner<'_> {
             match self.search(service) {
                 TargetSearch::Found(way) => ways.push((service.clone(), *way)),
                 TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => without.push(service),
+                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => without.push(service.name.clone()),
             }
         }
         let restores = ways.iter().any(|(_, way)| way.revision.is_some());
@@ -65,11 +71,10 @@ impl Planner<'_> {
             services.iter().any(|one| fails(&one))
         };
         if !is_decided {
-            return self.immediately_before(scope);
+            return self.immediately_before(scope, dead_ends);
         }
         if !without.is_empty() && self.wants.is_empty() {
-            let names: Vec<String> = without.iter().map(|service| service.name.clone()).collect();
-            self.nowhere(scope, None, &names, !ways.is_empty());
+            dead_ends.push(DeadEnd { scope: scope.clone(), rolled_back_by: None, services: without });
         }
         let (peers, others): (Vec<_>, Vec<_>) =
             services.iter().filter(|service| !fails(service)).partition(|one| self.shares_build(one, &ways));
@@ -91,8 +96,7 @@ impl Planner<'_> {
             let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
             let names = join_names(&names, NAMED);
             let message = format!("likely the same deploy also changed {names}; this plan leaves what runs alone");
-            let finding = Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message);
-            self.findings.push(finding.hint("`A` (`--whole-deploy`) rolls all of it back"));
+            self.raise(Severity::Info, Code::SameDeploy, message, "`A` (`--whole-deploy`) rolls all of it back");
         }
         ways
     }
@@ -103,10 +107,9 @@ impl Planner<'_> {
         let Some((cluster, _)) = self.world.survey(self.group).and_then(|survey| survey.find(&service.id)) else {
             return false;
         };
-        let leaves = |(other, way): &&(Service, RollbackTarget)| {
-            other.image() == service.image() && way.places.image != other.image()
-        };
-        failing.iter().filter(leaves).any(|(other, _)| cluster.member(&other.id).is_some())
+        failing.iter().any(|(other, way)| {
+            other.image() == service.image() && way.places.image != other.image() && cluster.member(&other.id).is_some()
+        })
     }
 
     fn search(&self, service: &Service) -> TargetSearch {
@@ -134,7 +137,10 @@ impl Planner<'_> {
             Ok(_) => {}
             Err(change) => self.want(FactQuery::Record(change)),
         }
-        let at = service.last_update().filter(|_| service.previous.is_some() && service.rollback().is_none())?;
+        if service.previous.is_none() || service.rollback().is_some() {
+            return None;
+        }
+        let at = service.last_update()?;
         let mut times =
             failing.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(other, _)| other.last_update());
         times.find(|other| other.since(at).max(at.since(*other)) <= SAME_DEPLOY)?;
@@ -193,7 +199,7 @@ impl Planner<'_> {
     ///
     /// Of several services, only those that were changed together are rolled back: those of the newest
     /// change that is still in effect, else those in trouble, else those of the newest update.
-    fn immediately_before(&mut self, scope: &Scope) -> Targets {
+    fn immediately_before(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
         let services = self.in_scope(scope);
         let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
         let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
@@ -214,18 +220,30 @@ impl Planner<'_> {
         let newest = ways.iter().map(|(seq, ..)| *seq).max().unwrap_or(0);
         let newest_back = stands.keys().next_back().copied().unwrap_or(0);
         if newest > newest_back {
-            return ways
-                .into_iter()
-                .filter(|(seq, ..)| *seq == newest)
-                .map(|(_, service, way)| (service, way))
-                .collect();
+            ways.retain(|(seq, ..)| *seq == newest);
+            return ways.into_iter().map(|(_, service, way)| (service, way)).collect();
         }
         if newest_back > 0 && !others.iter().any(|service| self.in_trouble(service)) {
             others.clear();
         }
-        let (found, no_way) = self.outside_the_journal(others);
+        // The others go back to the engine's previous spec, or to that of an old task.
+        let mut found = Targets::new();
+        let mut no_way = Vec::new();
+        for service in others {
+            match self.search(&service) {
+                TargetSearch::Found(way) => found.push((service, *way)),
+                TargetSearch::Needs(wants) => self.wants.extend(wants),
+                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
+            }
+        }
+        if found.iter().any(|(service, _)| self.in_trouble(service)) {
+            found.retain(|(service, _)| self.in_trouble(service));
+        } else if let Some(last) = found.iter().filter_map(|(_, way)| way.at).max() {
+            found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < TOGETHER));
+        }
         if found.is_empty() && self.wants.is_empty() {
-            self.nowhere(scope, stands.values().next_back(), &no_way, false);
+            let rolled_back_by = stands.into_values().next_back();
+            dead_ends.push(DeadEnd { scope: scope.clone(), rolled_back_by, services: no_way });
         }
         found
     }
@@ -234,94 +252,81 @@ impl Planner<'_> {
         self.world.history(self.group).find(change).map_or(0, |entry| entry.slot.seq)
     }
 
-    /// Returns targets from the engine's previous spec or from old tasks, and the names of the services
-    /// without a target.
-    fn outside_the_journal(&mut self, services: Vec<Service>) -> (Targets, Vec<String>) {
-        let (mut ways, mut no_way) = (Vec::new(), Vec::new());
-        for service in services {
-            match self.search(&service) {
-                TargetSearch::Found(way) => ways.push((service, *way)),
-                TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => no_way.push(service.name),
-            }
-        }
-        let troubled: Vec<_> = ways.iter().filter(|(service, _)| self.in_trouble(service)).cloned().collect();
-        if !troubled.is_empty() {
-            return (troubled, no_way);
-        }
-        let last = ways.iter().filter_map(|(_, way)| way.at).max();
-        ways.retain(|(_, way)| match (way.at, last) {
-            (Some(at), Some(last)) => last.since(at) < TOGETHER,
-            _ => true,
-        });
-        (ways, no_way)
-    }
-
     fn in_trouble(&self, service: &Service) -> bool {
         self.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
     }
 
-    fn nowhere(&mut self, scope: &Scope, stands: Option<&ChangeId>, no_way: &[String], others_go: bool) {
-        let subject = match scope {
-            Scope::Group => self.group.to_string(),
-            Scope::Member(name) | Scope::Service(name) => name.clone(),
-            Scope::Services(names) => names.iter().cloned().collect::<Vec<_>>().join(", "),
-        };
-        let finding = if let Some(change) = stands {
-            Finding::new(
-                Severity::Info,
-                Code::NothingToDo,
-                subject,
-                format!("nothing to do: the newest change, {change}, already rolled back and is in force"),
-            )
-            .hint("choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them")
-        } else {
-            let what = if no_way.is_empty() {
-                "no such service".to_owned()
-            } else {
-                format!("no earlier image is known to have run well in {}", no_way.join(", "))
-            };
-            let outcome = if others_go { "left out" } else { "nothing to do" };
-            let services = || no_way.iter().filter_map(|name| self.world.service_named(name));
-            let lost = |service: &Service| self.failed_revisions(service).filter(|_| service.previous.is_some());
-            let choose = "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run";
-            match services().filter_map(lost).max() {
-                // Images are in the journal, and other parts are not.
-                Some(true) => {
-                    let severity = if others_go { Severity::Info } else { Severity::Error };
-                    let message =
-                        format!("{outcome}: every revision of {} that the engine still has failed", no_way.join(", "));
-                    Finding::new(severity, Code::NoWayBack, subject, message).hint(COPY_IS_GONE)
-                }
-                Some(false) => {
-                    let hint = format!("{choose}; if more than the image changed, the copy of what worked is gone");
-                    Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(hint)
-                }
-                None => {
-                    Finding::new(Severity::Info, Code::NoWayBack, subject, format!("{outcome}: {what}")).hint(choose)
-                }
-            }
-        };
-        self.findings.push(finding);
-    }
-
-    /// Returns whether the revisions of a service differ in more than their images, if all of them failed.
-    fn failed_revisions(&self, service: &Service) -> Option<bool> {
-        let all = revisions(self.world, self.group, service);
-        let present = all.first().filter(|_| all.iter().all(|revision| revision.verdict == RunVerdict::FailedHere))?;
-        Some(all.iter().any(|revision| present.has_other_parts(revision)))
-    }
-
-    /// Joins the findings about chosen services without a way back into one; `others_go` is set if others have one.
-    fn join_no_way_back(&mut self, others_go: bool) {
-        let world = self.world;
-        let is_joined = |one: &Finding| one.is(Code::NoWayBack) && world.service_named(&one.subject).is_some();
-        let without: Vec<Finding> = self.findings.extract_if(.., |one| is_joined(one)).collect();
-        let Some(hint) = without.first().map(|one| one.hint.clone()) else { return };
-        let names = without.iter().map(|one| one.subject.as_str()).collect::<Vec<_>>().join(", ");
+    /// Says why services have no way back. `others_go` is set if others have one; `offer` is what could be undone instead.
+    pub(super) fn dead_end_findings(
+        &self,
+        scope: &Scope,
+        dead_ends: Vec<DeadEnd>,
+        others_go: bool,
+        offer: Option<&str>,
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        // Services that were chosen one by one share a finding.
+        let is_choice = matches!(scope, Scope::Services(_));
+        let mut chosen = Vec::new();
+        let mut chosen_hint = None;
         let outcome = if others_go { "left out" } else { "nothing to do" };
-        let message = format!("{outcome}: no earlier image is known to have run well in {names}");
-        self.findings.push(Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), message).hint(hint));
+        let none_known = |names: &[String]| match names {
+            [] => "nothing to do: no such service".to_owned(),
+            _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
+        };
+        for DeadEnd { scope, rolled_back_by, services } in dead_ends {
+            let subject = match scope {
+                Scope::Member(name) | Scope::Service(name) => name,
+                Scope::Group | Scope::Services(_) => self.group.to_string(),
+            };
+            if let Some(change) = rolled_back_by {
+                let message =
+                    format!("nothing to do: the newest change, {change}, already rolled back and is in force");
+                let hint = offer.unwrap_or(
+                    "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them",
+                );
+                findings.push(Finding::new(Severity::Info, Code::NothingToDo, subject, message).hint(hint));
+                continue;
+            }
+            let parts_are_lost = services.iter().filter_map(|name| self.failed_revisions_differ(name)).max();
+            let choose = "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run";
+            let hint = match (offer, parts_are_lost) {
+                (Some(offer), _) => offer.to_owned(),
+                // Images are in the journal, and other parts are not.
+                (None, Some(true)) => COPY_IS_GONE.to_owned(),
+                (None, Some(false)) => {
+                    format!("{choose}; if more than the image changed, the copy of what worked is gone")
+                }
+                (None, None) => choose.to_owned(),
+            };
+            if is_choice && self.world.service_named(&subject).is_some() {
+                chosen.push(subject);
+                chosen_hint.get_or_insert(hint);
+            } else if parts_are_lost == Some(true) {
+                let severity = if others_go { Severity::Info } else { Severity::Error };
+                let message =
+                    format!("{outcome}: every revision of {} that the engine still has failed", services.join(", "));
+                findings.push(Finding::new(severity, Code::NoWayBack, subject, message).hint(hint));
+            } else {
+                findings.push(Finding::new(Severity::Info, Code::NoWayBack, subject, none_known(&services)).hint(hint));
+            }
+        }
+        if let Some(hint) = chosen_hint {
+            let finding = Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), none_known(&chosen));
+            findings.push(finding.hint(hint));
+        }
+        findings
+    }
+
+    /// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
+    fn failed_revisions_differ(&self, name: &str) -> Option<bool> {
+        let service = self.world.service_named(name)?;
+        let all = revisions(self.world, self.group, service);
+        if service.previous.is_none() || all.iter().any(|revision| revision.verdict != RunVerdict::FailedHere) {
+            return None;
+        }
+        let present = all.first()?;
+        Some(all.iter().any(|revision| present.has_other_parts(revision)))
     }
 
     /// Returns the targets that restore the state before a chosen change.
@@ -371,8 +376,7 @@ impl Planner<'_> {
             self.wants.extend(self.unread(&service));
             match found {
                 Some(one) if one.is_now => {}
-                Some(one) => {
-                    let (places, source, at) = (one.places, one.source, one.last);
+                Some(RollbackCandidate { places, source, last: at, .. }) => {
                     ways.push((service, RollbackTarget { places, source, undoes: None, at, revision: None }));
                 }
                 None => self.wants.extend(self.tags_to_read(&service, text)),

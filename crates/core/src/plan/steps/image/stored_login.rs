@@ -8,23 +8,24 @@ use crate::image::registry::FactQuery;
 use crate::journal::StepState;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
-use crate::plan::{CredentialOrigin, CredentialPolicy, PlanKind, Step};
+use crate::plan::{CredentialOrigin, CredentialPolicy, PlanKind};
 use crate::swarm::{Service, Task};
 use crate::time::Time;
 
 impl Planner<'_> {
     /// Offers the operator's credentials for each step that would leave refused ones in its service.
     pub(crate) fn offer_login(&mut self) {
-        let world = self.world;
-        let steps = self.steps.iter().filter(|step| step.action.is_active()).filter_map(Step::image);
-        let steps = steps.filter(|step| {
-            step.credentials == CredentialOrigin::Stored && self.options.sending == CredentialPolicy::Auto
-        });
-        let targets =
-            steps.filter_map(|step| Some((world.services.get(&step.service)?, ImageRef::parse(&step.to.image).ok()?)));
-        for (service, target) in targets.collect::<Vec<_>>() {
-            let finding = self.refused_login(service, &target.host);
-            self.findings.extend(finding);
+        for at in 0..self.steps.len() {
+            if self.options.sending == CredentialPolicy::Auto
+                && self.steps[at].action.is_active()
+                && let Some(step) = self.steps[at].image()
+                && step.credentials == CredentialOrigin::Stored
+                && let Some(service) = self.world.services.get(&step.service)
+                && let Ok(target) = ImageRef::parse(&step.to.image)
+                && let Some(finding) = self.refused_login(service, &target.host)
+            {
+                self.findings.push(finding);
+            }
         }
     }
 
@@ -35,11 +36,11 @@ impl Planner<'_> {
         }
         let failed = last_failed_pull(self.world.tasks(&service.id))?;
         let image = ImageRef::parse(&failed.image).ok().filter(|image| image.host == host && self.has_login(host))?;
-        let (public, ours) = (FactQuery::Public(image.text.clone()), FactQuery::Image(image.text.clone()));
-        let is_private = self.facts.exists(&public).known() == Some(&false);
-        self.wants
-            .extend([public, ours].into_iter().filter(|query| !crate::plan::check::is_answered(query, self.facts)));
-        self.facts.image(&image.text).known().filter(|_| is_private)?;
+        let public = FactQuery::Public(image.text.clone());
+        self.want_all([public.clone(), FactQuery::Image(image.text.clone())]);
+        if self.facts.exists(&public).known() != Some(&false) || self.facts.image(&image.text).known().is_none() {
+            return None;
+        }
         self.wants.extend(self.unread_steps(service));
         let age = match self.last_sent(service) {
             Some((_, at)) if Some(at) > failed.created => return None,

@@ -51,18 +51,19 @@ impl<'a> Planner<'a> {
         };
         let Some(entry) = entry.filter(|entry| entry.record.is_some() || !history.is_gone(entry)) else {
             let message = "no change of nodes that can be taken back";
-            let finding = Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), message);
-            return self.findings.push(finding.hint("run `pinnace history` to list the changes"));
+            return self.raise(Severity::Info, Code::NoWayBack, message, "run `pinnace history` to list the changes");
         };
         let Some(record) = &entry.record else {
             self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
             return;
         };
         let (mut targets, mut seen, world) = (Vec::new(), BTreeSet::new(), self.world);
-        for (_, unit) in record.plan.active() {
-            let Some(step) = unit.node() else { continue };
+        for (_, planned) in record.plan.active() {
+            let Some(step) = planned.node() else { continue };
             if step.removes() {
-                self.findings.push(no_return(&unit.member));
+                let message = "it was removed from the swarm, which cannot be taken back";
+                let finding = Finding::new(Severity::Info, Code::NoWayBack, clean(&planned.member), message);
+                self.findings.push(finding.hint(REJOIN));
                 continue;
             }
             // Of several edits of a node, the first has the value from before the change.
@@ -73,7 +74,7 @@ impl<'a> Planner<'a> {
             let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
             match (world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
                 (Some(node), Some(action)) => targets.push((node, action)),
-                _ => self.missing_node(&unit.name),
+                _ => self.missing_node(&planned.name),
             }
         }
         self.change_nodes(&targets);
@@ -94,7 +95,7 @@ impl<'a> Planner<'a> {
             let finding =
                 Finding::new(Severity::Info, Code::NothingToDo, self.node_name(node), format!("{state} already"));
             self.findings.push(finding);
-            self.push_node((node, action), (value, StepAction::None), Vec::new(), Vec::new());
+            self.steps.push(Step { action: StepAction::None, ..self.node_step(node, action, value, Vec::new()) });
         }
         let leaving: BTreeSet<NodeId> =
             open.iter().filter(|(_, action)| *action == NodeAction::Drain).map(|(node, _)| node.id.clone()).collect();
@@ -108,10 +109,10 @@ impl<'a> Planner<'a> {
         let pauses =
             |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
         for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
-            let why = "first paused, so that it takes no tasks of the other nodes".to_owned();
-            self.push_node((node, NodeAction::Pause), ("active", StepAction::Update), vec![why], Vec::new());
+            let mut step = self.node_step(node, NodeAction::Pause, "active", Vec::new());
+            step.remark(Remark::fact("first paused, so that it takes no tasks of the other nodes"));
+            self.steps.push(step);
         }
-        let stays = |node: &Node| node.takes_tasks() && !leaving.contains(&node.id);
         self.role_findings(&open);
         self.removal_findings(&open);
         let forecast = DrainForecast::new(self.world, &leaving, self.now);
@@ -126,22 +127,26 @@ impl<'a> Planner<'a> {
                 self.miss_image(task, node);
             }
             self.task_findings(node, &tasks);
-            let mut notes = self.node_notes(node, action, &tasks);
-            if action == NodeAction::Drain && !self.world.nodes.values().any(stays) {
-                notes.insert(0, "no node of the swarm takes tasks then: nothing that stops starts again".to_owned());
+            let mut step = self.node_step(node, action, before, tasks);
+            if action == NodeAction::Drain {
+                self.note_drain(&mut step, node, &leaving);
             }
-            self.push_node((node, action), (before, StepAction::Update), notes, tasks);
+            for note in self.node_notes(node, action) {
+                step.remark(Remark::fact(note));
+            }
+            self.steps.push(step);
         }
     }
 
     /// Corrects the fate of a task whose successor may find no image: its registry has none, and no other node is known to.
     fn miss_image(&mut self, task: &mut TaskForecast, node: &Node) {
-        let Some(service) = self.world.services.get(&task.service_id).filter(|_| task.fate == TaskFate::Moves) else {
+        let Some(service) = self.world.services.get(&task.service_id) else {
             return;
         };
         let own = self.node_name(node);
         let has_image = |land: &CandidateNode| land.ran && land.node != own;
-        if self.is_image_gone(service)
+        if task.fate == TaskFate::Moves
+            && self.is_image_gone(service)
             && !landings(self.world, &task.group, service, service.image()).iter().any(has_image)
         {
             let why = "the registry does not have its image any more, and no other node is known to have it".to_owned();
@@ -154,26 +159,13 @@ impl<'a> Planner<'a> {
         NodeNames::new(self.world.nodes.values()).of(node)
     }
 
-    /// Adds the step of one edit of a node.
-    fn push_node(
-        &mut self,
-        (node, action): NodeTarget<'_>,
-        (before, doing): (&str, StepAction),
-        notes: Vec<String>,
-        tasks: Vec<TaskForecast>,
-    ) {
+    /// Builds the step of one edit of a node, whose value is `before` until then.
+    fn node_step(&self, node: &Node, action: NodeAction, before: &str, tasks: Vec<TaskForecast>) -> Step {
         let stays = tasks.iter().filter(|task| task.fate == TaskFate::Stays).count() as u64;
         let effect = TaskImpact { restarts: tasks.len() as u64 - stays, stays, ..TaskImpact::default() };
         let step = NodeStep { node: node.id.clone(), edit: action.spec_edit(before), rest: node.rest.clone(), tasks };
-        let member = self.node_name(node);
-        let remarks = notes.iter().filter(|note| *note != STOPS_FIRST).map(Remark::fact).collect();
-        self.steps.push(Step {
-            member,
-            notes,
-            remarks,
-            effect,
-            ..Step::new(&node.hostname, doing, StepKind::Node(step))
-        });
+        let step = Step::new(&node.hostname, StepAction::Update, StepKind::Node(step));
+        Step { member: self.node_name(node), effect, ..step }
     }
 }
 
@@ -181,7 +173,7 @@ impl<'a> Planner<'a> {
 
 impl Planner<'_> {
     /// Adds the warnings about tasks that a drain does not just move.
-    pub(crate) fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast]) {
+    fn task_findings(&mut self, node: &Node, tasks: &[TaskForecast]) {
         for task in tasks {
             let member = if task.member.is_empty() { String::new() } else { format!(" ({})", task.member) };
             let subject = format!("{}{member}", task.service);
@@ -258,9 +250,9 @@ impl Planner<'_> {
     }
 
     /// Returns the effects of an action on a node, the most important first.
-    pub(crate) fn node_notes(&self, node: &Node, action: NodeAction, tasks: &[TaskForecast]) -> Vec<String> {
+    fn node_notes(&self, node: &Node, action: NodeAction) -> Vec<String> {
         match action {
-            NodeAction::Drain => self.drain_notes(node, tasks),
+            NodeAction::Drain => Vec::from_iter(self.vote_note(node)),
             NodeAction::Pause => {
                 let count = tasks_on(self.world, &node.id).count();
                 let verb = if count == 1 { "runs" } else { "run" };
@@ -275,25 +267,23 @@ impl Planner<'_> {
         }
     }
 
-    fn drain_notes(&self, node: &Node, tasks: &[TaskForecast]) -> Vec<String> {
-        let count = tasks.iter().filter(|task| task.fate != TaskFate::Stays).count();
-        let mut notes = Vec::new();
+    fn note_drain(&self, step: &mut Step, node: &Node, leaving: &BTreeSet<NodeId>) {
+        if !self.world.nodes.values().any(|node| node.takes_tasks() && !leaving.contains(&node.id)) {
+            step.remark(Remark::fact("no node of the swarm takes tasks then: nothing that stops starts again"));
+        }
+        let count = step.effect.restarts;
         if node.state != NodeState::Ready {
             let state = &node.state;
-            notes.push(format!("the node is {state}: nothing is stopped there, and its containers may still run"));
+            let note = format!("the node is {state}: nothing is stopped there, and its containers may still run");
+            step.remark(Remark::fact(note));
         } else if count == 0 {
-            notes.push("no task stops".to_owned());
+            step.remark(Remark::fact("no task stops"));
         } else {
-            let verb = if count == 1 { "stops" } else { "stop" };
-            let most = at_most(tasks);
-            notes.push(format!(
-                "{most}{count} {} {verb} at once, whatever the update policies say",
-                plural(count, "task")
-            ));
-            notes.push(STOPS_FIRST.to_owned());
+            let stop = if count == 1 { "task stops" } else { "tasks stop" };
+            let most = at_most(step.forecast());
+            step.remark(Remark::fact(format!("{most}{count} {stop} at once, whatever the update policies say")));
+            step.notes.push("each stops before its successor starts; the engine chooses the other node".to_owned());
         }
-        notes.extend(self.vote_note(node));
-        notes
     }
 
     /// Describes what a stop of the machine would mean for the managers: a drain leaves a manager its vote.
@@ -330,7 +320,7 @@ impl Planner<'_> {
     }
 
     /// Adds the findings about the managers' majority, and refuses what would lose it.
-    pub(crate) fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+    fn role_findings(&mut self, targets: &[(&Node, NodeAction)]) {
         let mut votes = ManagerVotes::new(self.world.nodes.values());
         for (node, action) in targets {
             let after = match action {
@@ -356,12 +346,8 @@ impl Planner<'_> {
         if action == NodeAction::Promote {
             if node.state != NodeState::Ready {
                 let message = format!("the node is {}: it could not vote", node.state);
-                return vec![about(
-                    Severity::Error,
-                    Code::NodeUnusable,
-                    message,
-                    "start it first, and promote it then",
-                )];
+                let hint = "start it first, and promote it then";
+                return vec![about(Severity::Error, Code::NodeUnusable, message, hint)];
             }
             return even(after).map(|text| majority(Severity::Info, text, "")).into_iter().collect();
         }
@@ -382,11 +368,8 @@ impl Planner<'_> {
         }
         if after.spare().is_none() {
             let message = format!("{reachable} of {members} managers would be reachable: no majority");
-            return vec![majority(
-                Severity::Error,
-                message,
-                "bring the unreachable managers back, or demote them first",
-            )];
+            let hint = "bring the unreachable managers back, or demote them first";
+            return vec![majority(Severity::Error, message, hint)];
         }
         let mut found = Vec::new();
         if node.leader {
@@ -415,8 +398,6 @@ fn even(votes: ManagerVotes) -> Option<String> {
 // The removal of a node that is down: what the swarm forgets with it, and why it may not be removed. The engine refuses to
 // remove a node that responds, or a manager, unless it is forced; pinnace never forces it. Observed on Docker Engine 28.5.2.
 
-/// The note that holds for every drain.
-const STOPS_FIRST: &str = "each stops before its successor starts; the engine chooses the other node";
 /// The most services or labels that a note names.
 const NAMED: usize = 5;
 
@@ -431,22 +412,16 @@ pub fn removal_obstacle(node: &Node) -> Option<Problem> {
         let message = format!("the node is {}: only a node that is down can be removed", node.state);
         return Some(Problem::new(message, "if it has to go, drain it and stop its machine first"));
     }
-    let is_manager = node.role == Role::Manager || node.reachability.is_some();
-    is_manager.then(|| {
-        let message = "it is a manager, and counts for the majority as long as it is one".to_owned();
-        Problem::new(message, format!("demote it first: `pinnace node demote {name}`"))
-    })
-}
-
-/// Returns the finding for a removal that should be taken back.
-pub(crate) fn no_return(name: &str) -> Finding {
-    let message = "it was removed from the swarm, which cannot be taken back";
-    Finding::new(Severity::Info, Code::NoWayBack, clean(name), message).hint(REJOIN)
+    if node.role != Role::Manager && node.reachability.is_none() {
+        return None;
+    }
+    let message = "it is a manager, and counts for the majority as long as it is one";
+    Some(Problem::new(message, format!("demote it first: `pinnace node demote {name}`")))
 }
 
 impl Planner<'_> {
     /// Adds the findings about nodes that are to be removed: why one cannot be, else what is lost with it.
-    pub(crate) fn removal_findings(&mut self, targets: &[(&Node, NodeAction)]) {
+    fn removal_findings(&mut self, targets: &[(&Node, NodeAction)]) {
         let removed = || targets.iter().filter(|(_, action)| *action == NodeAction::Remove).map(|(node, _)| *node);
         let remaining: Vec<&Node> =
             self.world.nodes.values().filter(|node| removed().all(|gone| gone.id != node.id)).collect();
@@ -473,7 +448,7 @@ impl Planner<'_> {
     }
 
     /// Returns what the swarm forgets with a node, the most important first.
-    pub(crate) fn removal_notes(&self, node: &Node) -> Vec<String> {
+    fn removal_notes(&self, node: &Node) -> Vec<String> {
         if removal_obstacle(node).is_some() {
             return Vec::new();
         }
@@ -618,9 +593,9 @@ mod tests {
         crash_loop(&mut world, named("crashing"), true);
         let draft = planned(&world, &["a"], NodeAction::Drain);
         assert_eq!(draft.wants, [].into());
-        let unit = &draft.plan.steps[0];
+        let step = &draft.plan.steps[0];
         let fate = |name: &str| {
-            let task = unit.forecast().iter().find(|task| task.service == name).unwrap();
+            let task = step.forecast().iter().find(|task| task.service == name).unwrap();
             (task.fate, task.is_last, task.returns_with.as_deref())
         };
         for (name, wanted) in [
@@ -639,8 +614,8 @@ mod tests {
         ] {
             assert_eq!(fate(name), wanted, "{name}");
         }
-        assert!(unit.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", unit.notes);
-        assert!(unit.notes.last().unwrap().ends_with("2 of 3 managers remain, and no further one may be lost"));
+        assert!(step.notes[0].starts_with("up to 10 tasks stop at once"), "{:?}", step.notes);
+        assert!(step.notes.last().unwrap().ends_with("2 of 3 managers remain, and no further one may be lost"));
         let codes: Vec<_> =
             draft.plan.findings.iter().map(|finding| (finding.severity, finding.code.as_str())).collect();
         assert!(codes.iter().all(|(severity, _)| *severity == Severity::Warning), "{codes:?}");
@@ -677,13 +652,13 @@ mod tests {
         let (between, running) = (plan_of(true), plan_of(false));
         let told = |plan: &Plan| (plan.steps[0].effect, plan.steps[0].notes.clone(), plan.steps[0].forecast_lines());
         assert_eq!(told(&between), told(&running));
-        let unit = &between.steps[0];
-        assert!(unit.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", unit.notes);
+        let step = &between.steps[0];
+        assert!(step.notes[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.notes);
         // What the plan says to move is what the change waits for.
-        let lines = unit.forecast_lines();
+        let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
         assert_eq!(lines, [("down meanwhile", "web"), ("keeps failing", "crashing")]);
-        assert_eq!(unit.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
+        assert_eq!(step.forecast().iter().filter(|task| task.has_to_move()).count(), 1);
     }
 
     #[test]
@@ -695,7 +670,7 @@ mod tests {
             .plan
             .steps
             .iter()
-            .map(|unit| (unit.name.as_str(), unit.plain_values().map(|values| (values.from, values.to)).unwrap()))
+            .map(|step| (step.name.as_str(), step.plain_values().map(|values| (values.from, values.to)).unwrap()))
             .collect();
         let value = |from: &str, to: &str| (from.to_owned(), to.to_owned());
         let wanted = [
@@ -866,7 +841,7 @@ mod tests {
             let of_a = plan.findings.into_iter().filter(|one| one.subject.contains("-a ")).map(|one| one.hint);
             (
                 of_a.collect::<Vec<_>>(),
-                plan.steps.iter().find_map(|unit| unit.forecast_lines().first().cloned()).unwrap(),
+                plan.steps.iter().find_map(|step| step.forecast_lines().first().cloned()).unwrap(),
             )
         };
         let also = |member: &str| {
@@ -956,10 +931,10 @@ mod tests {
             replaced(&mut world, &bound, &state);
             replaced(&mut world, &web, &state);
             let now = planned(&world, &["a"], NodeAction::Drain).plan;
-            let unit = &now.steps[0];
-            let fates: Vec<_> = unit.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
+            let step = &now.steps[0];
+            let fates: Vec<_> = step.forecast().iter().map(|task| (task.service.as_str(), task.fate)).collect();
             assert_eq!(fates, [("api", Moves), ("bound", Stranded), ("web", Moves)], "{state:?}");
-            assert!(unit.notes[0].starts_with("3 tasks stop at once"), "{:?}", unit.notes);
+            assert!(step.notes[0].starts_with("3 tasks stop at once"), "{:?}", step.notes);
             assert!(now.findings.iter().any(|finding| finding.is(Code::TaskStranded)), "{:?}", now.findings);
             assert_eq!(moved(&before, &now, &world), None, "{state:?}");
         }

@@ -38,9 +38,32 @@ impl Planner<'_> {
         if differences.is_empty() && !keeps_tasks {
             return None;
         }
-        let mut list: Vec<PlannedPart> = self.image_part(service, way).into_iter().collect();
+        let mut list = Vec::new();
+        if service.image() != way.places.image {
+            let (from, to) = apart(service.image(), &way.places.image);
+            let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
+            let detail = clean(&format!("{from} → {to}"));
+            let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
+            list.push(PlannedPart { is_taken: self.chosen_for(service, &part, &[]).unwrap_or(true), ..part });
+        }
         let takes_image = list.iter().all(|image| image.is_taken);
-        list.extend(differences.iter().map(|difference| self.part(service, difference, is_whole)));
+        let mut lost = Vec::new();
+        for difference in &differences {
+            let (word, detail) = part_words(difference);
+            let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
+            for reference in difference.to.iter().flat_map(|part| &part.references) {
+                part.obstacle = part.obstacle.or(self.missing(service, reference));
+            }
+            let names: Vec<&str> =
+                [difference.from, difference.to].into_iter().flatten().filter_map(SpecPart::referred_name).collect();
+            if self.chosen_for(service, &part, &names).unwrap_or(is_whole) {
+                match &part.obstacle {
+                    Some(why) => lost.push(format!("{} cannot be restored: {why}", part.name())),
+                    None => part.is_taken = true,
+                }
+            }
+            list.push(part);
+        }
         let is_taken = |key: &PartKey| list.iter().any(|part| part.key == *key && part.is_taken);
         let taken: Vec<PartDifference<'_>> = differences.iter().copied().filter(|one| is_taken(one.key)).collect();
         let image = if takes_image { &way.places.image } else { service.image() };
@@ -63,35 +86,9 @@ impl Planner<'_> {
         let has_run = !keeps_ports && all.iter().any(|one| one.verdict == RunVerdict::Ran && one.is(image, &to));
         let found_in = source.source.label().to_owned();
         let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
-        self.check_parts(service, &parts, is_source || has_run);
+        self.check_parts(service, &parts, &lost, is_source || has_run);
         let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
         Some(ChosenParts { parts, places, result })
-    }
-
-    fn image_part(&mut self, service: &Service, way: &RollbackTarget) -> Option<PlannedPart> {
-        let (from, to) = (service.image() != way.places.image).then(|| apart(service.image(), &way.places.image))?;
-        let key = PartKey { path: IMAGE.to_owned(), name: String::new() };
-        let detail = clean(&format!("{from} → {to}"));
-        let part = PlannedPart { key, word: "image".to_owned(), detail, is_taken: true, obstacle: None };
-        Some(PlannedPart { is_taken: self.chosen_for(service, &part, &[]).unwrap_or(true), ..part })
-    }
-
-    fn part(&mut self, service: &Service, difference: &PartDifference<'_>, by_default: bool) -> PlannedPart {
-        let (word, detail) = part_words(difference);
-        let mut part = PlannedPart { key: difference.key.clone(), word, detail, is_taken: false, obstacle: None };
-        let names: Vec<&str> =
-            [difference.from, difference.to].into_iter().flatten().filter_map(SpecPart::referred_name).collect();
-        let is_wanted = self.chosen_for(service, &part, &names).unwrap_or(by_default);
-        let references = difference.to.iter().flat_map(|part| &part.references);
-        let missing: Vec<String> = references.filter_map(|reference| self.missing(service, reference)).collect();
-        part.obstacle = missing.into_iter().next();
-        part.is_taken = is_wanted && part.obstacle.is_none();
-        if let Some(why) = part.obstacle.as_ref().filter(|_| is_wanted) {
-            let message = format!("{} cannot be restored: {why}", part.name());
-            let hint = "this plan leaves that part as it is; deploy it again if the service needs it";
-            self.findings.push(about(service, Severity::Warning, Code::PartMissing, message).hint(hint));
-        }
-        part
     }
 
     /// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.
@@ -132,18 +129,16 @@ impl Planner<'_> {
         }
     }
 
-    /// Adds the warnings about the choice. `is_known` is set if it gives a revision that the service had.
-    fn check_parts(&mut self, service: &Service, parts: &StepParts, is_known: bool) {
-        let is_short_of_one =
-            self.findings.iter().any(|one| one.is(Code::PartMissing) && one.services == [service.name.clone()]);
-        if is_short_of_one && parts.list.iter().all(|part| !part.is_taken) {
-            let own = |one: &&mut Finding| one.is(Code::PartMissing) && one.services.contains(&service.name);
-            for finding in self.findings.iter_mut().filter(own) {
-                finding.severity = Severity::Error;
-                "nothing else is left to restore: deploy that part again".clone_into(&mut finding.hint);
-            }
-        }
-        if parts.restore.is_some() && !is_known && !is_short_of_one {
+    /// Adds the warnings about the choice. `lost` has a message for each chosen part that cannot be restored; `is_known` is
+    /// set if the choice gives a revision that the service had.
+    fn check_parts(&mut self, service: &Service, parts: &StepParts, lost: &[String], is_known: bool) {
+        let (severity, hint) = if parts.list.iter().any(|part| part.is_taken) {
+            (Severity::Warning, "this plan leaves that part as it is; deploy it again if the service needs it")
+        } else {
+            (Severity::Error, "nothing else is left to restore: deploy that part again")
+        };
+        self.findings.extend(lost.iter().map(|why| about(service, severity, Code::PartMissing, why).hint(hint)));
+        if parts.restore.is_some() && !is_known && lost.is_empty() {
             let message =
                 "this combination is not known to have run, and the engine may drop its copy of the earlier revision";
             let hint = "take every part to go back to what ran (`*`, `--with all`)";
@@ -171,10 +166,10 @@ impl Planner<'_> {
         } else {
             format!("choose among: {}", names.join(", "))
         };
-        // Without a list of parts, a plan is about the image alone.
-        let is_implied = |name: &str, is_taken| is_taken && ["all", "image"].contains(&name);
-        for choice in self.options.rollback.parts.iter().filter(|_| self.wants.is_empty()) {
-            if !self.used_choices.contains(&choice.name) && !is_implied(&choice.name, choice.is_taken) {
+        for choice in &self.options.rollback.parts {
+            // Without a list of parts, a plan is about the image alone.
+            let is_implied = choice.is_taken && ["all", "image"].contains(&choice.name.as_str());
+            if self.wants.is_empty() && !self.used_choices.contains(&choice.name) && !is_implied {
                 let finding =
                     Finding::new(Severity::Error, Code::PartMissing, clean(&choice.name), "this plan has no such part");
                 self.findings.push(finding.hint(hint.clone()));
@@ -184,7 +179,7 @@ impl Planner<'_> {
 }
 
 fn end(copy: SpecCopy, places: &EditableFields) -> RestoreEnd {
-    let platforms = places.platforms.value.clone().filter(|_| places.platforms.path != PLACEMENT);
+    let platforms = if places.platforms.path == PLACEMENT { None } else { places.platforms.value.clone() };
     RestoreEnd { copy, platforms, force: places.force.value.clone() }
 }
 
@@ -197,7 +192,7 @@ fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&Untouch
         parts.sort_by_key(|part| &part.key);
         PartsHash::of(parts)
     };
-    let outer = present.outer.as_ref().filter(|_| with_outer).map(|outer| hash(&outer.parts, false));
+    let outer = if with_outer { present.outer.as_ref().map(|outer| hash(&outer.parts, false)) } else { None };
     SpecCopy { template: hash(&present.template.parts, true), outer, text: text.cloned() }
 }
 
@@ -229,7 +224,9 @@ fn projected(
         result.needs.cluster_volumes.clone_from(&earlier.needs.cluster_volumes);
         result.storage.clone_from(&source.template.storage);
     }
-    if let Some(outer) = source.outer.as_ref().filter(|_| takes(PORTS)) {
+    if takes(PORTS)
+        && let Some(outer) = &source.outer
+    {
         result.needs.ports.clone_from(&outer.host_ports);
     }
     let replaced = || taken.iter().filter_map(|one| one.from).flat_map(|part| &part.references);

@@ -64,7 +64,7 @@ impl Describe for ScaleStep {
 
     fn values(&self, _: &dyn Fn(&str) -> String) -> Values {
         let Replicas { from, to } = self.replicas(Direction::Forward);
-        Values { from: counted(from), to: counted(to) }
+        Values { from: counted_replicas(from), to: counted_replicas(to) }
     }
 
     fn inverse(&self) -> Inverse {
@@ -114,6 +114,6 @@ impl Step {
 }
 
 /// Formats a number of replicas: `1 replica`, `3 replicas`.
-pub fn counted(count: u64) -> String {
+pub fn counted_replicas(count: u64) -> String {
     if count == 1 { "1 replica".to_owned() } else { format!("{count} replicas") }
 }

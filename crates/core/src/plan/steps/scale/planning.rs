@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::counted;
+use super::counted_replicas;
 use crate::history::landings;
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, Direction, StepState};
@@ -75,8 +75,8 @@ impl<'a> Planner<'a> {
         let world = self.world;
         let record = world.history(self.group).find(change).and_then(|entry| entry.record.as_ref());
         let mut loads = world.loads();
-        for (_, unit) in record.into_iter().flat_map(|record| record.plan.active()) {
-            let StepKind::Scale(scale) = &unit.kind else { continue };
+        for (_, step) in record.into_iter().flat_map(|record| record.plan.active()) {
+            let StepKind::Scale(scale) = &step.kind else { continue };
             let Replicas { from: before, to: after } = scale.replicas(Direction::Forward);
             let Some(service) = world.services.get(&scale.service).filter(|service| scope.holds(service)) else {
                 continue;
@@ -85,7 +85,7 @@ impl<'a> Planner<'a> {
             if now != before && now != after {
                 let message = format!(
                     "it has {} now, not the {after} that this change set: another client or a later change set them",
-                    counted(now)
+                    counted_replicas(now)
                 );
                 let hint =
                     format!("`#` (`pinnace scale {}={before}`) sets the number all the same", clean(&service.name));
@@ -140,7 +140,7 @@ impl<'a> Planner<'a> {
     fn set_replicas(&mut self, service: &'a Service, now: u64, to: NewNumber, loads: &mut NodeLoads<'a>) {
         let NewNumber { value, count, action, reason } = to;
         if count == now {
-            let message = format!("nothing to do: it has {} already", counted(now));
+            let message = format!("nothing to do: it has {} already", counted_replicas(now));
             self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, member_of(service), message));
         }
         self.want_history(service);
@@ -151,16 +151,16 @@ impl<'a> Planner<'a> {
         let (mut notes, mut lands) = (Vec::new(), Vec::new());
         if is_change {
             let planned = PlannedReplicas { service, from: now, to: count };
-            self.findings.extend(replicas::check(self.group, planned, self.world, self.now));
+            self.findings.extend(replicas::check(self.group, planned, self.world));
             if count > now {
                 (notes, lands) = self.growth(service, now, count, loads);
             } else {
-                notes = shrinkage(self.world.tasks(&service.id), service, running, (now, count));
+                notes = shrinkage(self.world.tasks(&service.id), service, running, now, count);
             }
             if action == StepAction::Rollback {
                 notes.push("if it fails, the change stops and asks you; nothing is put back automatically".to_owned());
             } else if count > now {
-                notes.push(format!("if a new task fails, pinnace returns it to {}", counted(now)));
+                notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
             }
         }
         let (id, image, rest, fared) =
@@ -263,7 +263,7 @@ fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
 }
 
 /// Describes which tasks end when a service is scaled down. `tasks` is its task history, and `running` the number that runs.
-fn shrinkage(tasks: &[Task], service: &Service, running: u64, (now, to): (u64, u64)) -> Vec<String> {
+fn shrinkage(tasks: &[Task], service: &Service, running: u64, now: u64, to: u64) -> Vec<String> {
     if running == 0 {
         return vec!["no task runs now".to_owned(), "the logs of its past tasks are removed".to_owned()];
     }
@@ -352,7 +352,7 @@ mod tests {
     }
 
     /// Applies a plan to the world, as the executor and the engine would.
-    fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, unit: StepState) -> String {
+    fn carry_out(world: &mut World, plan: &crate::plan::Plan, state: ChangeState, step: StepState) -> String {
         let seq = plan.parent + 1;
         let change = format!("change-{seq}");
         let labels = SlotContent {
@@ -360,7 +360,7 @@ mod tests {
             owner: String::new(),
             beat: 1,
             state,
-            units: vec![unit],
+            units: vec![step],
             post: None,
             by: "root".into(),
             why: String::new(),
@@ -389,7 +389,7 @@ mod tests {
             extra: serde_json::Map::new(),
         };
         world.apply(Observation::Record { change: change.clone().into(), record: Some(Box::new(record)) }, sample::NOW);
-        if let (Some(Replicas { to, .. }), StepState::Done) = (plan.steps[0].replicas(), unit) {
+        if let (Some(Replicas { to, .. }), StepState::Done) = (plan.steps[0].replicas(), step) {
             set(world, to);
         }
         change
@@ -411,17 +411,17 @@ mod tests {
         let world = world(|_| ());
         let up = draft(&world, &to(ReplicaTarget::Count(5)));
         assert!(up.wants.is_empty() && up.plan.findings.is_empty(), "{up:?}");
-        let unit = &up.plan.steps[0];
-        assert_eq!((up.plan.v, up.plan.kind, unit.action), (2, PlanKind::Scale, StepAction::Update));
+        let step = &up.plan.steps[0];
+        assert_eq!((up.plan.v, up.plan.kind, step.action), (2, PlanKind::Scale, StepAction::Update));
         assert_eq!(
-            unit.edits(),
+            step.edits(),
             [SpecEdit { path: REPLICAS.into(), before: Some(3.into()), after: Some(5.into()), kept: false }]
         );
-        assert_eq!(unit.service().unwrap().from, unit.service().unwrap().to);
-        assert_eq!(unit.effect.describe(), "2 start, 3 stay");
-        assert_eq!(unit.notes[0], "2 tasks start, the present ones stay");
-        let nodes: Vec<&str> = unit.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
-        assert!(nodes == ["a", "b", "c"] || unit.notes[1] == "room on a, b, c", "{unit:?}");
+        assert_eq!(step.service().unwrap().from, step.service().unwrap().to);
+        assert_eq!(step.effect.describe(), "2 start, 3 stay");
+        assert_eq!(step.notes[0], "2 tasks start, the present ones stay");
+        let nodes: Vec<&str> = step.service().unwrap().lands.iter().map(|land| land.node.as_str()).collect();
+        assert!(nodes == ["a", "b", "c"] || step.notes[1] == "room on a, b, c", "{step:?}");
         assert_eq!(plan_needs(&up, &Consent::default()).first(), None);
         let down = draft(&world, &to(ReplicaTarget::Count(1)));
         assert_eq!(down.plan.steps[0].notes[0], "2 tasks end: slots 2, 3; slot 1 stays");

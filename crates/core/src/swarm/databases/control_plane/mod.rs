@@ -50,7 +50,7 @@ pub struct ManagedDatabase {
     /// What reading the spec may have dropped or rounded.
     pub(crate) losses: Vec<String>,
     /// What a file gives back of that, or why it cannot; `None` without a file.
-    pub(crate) completion: Option<Result<Vec<String>, String>>,
+    pub(crate) completion: Option<Result<spec::SpecCompletion, String>>,
 }
 
 /// A PostgreSQL server of a database.

@@ -134,11 +134,11 @@ impl DatabaseSpec {
         secrets.chain(parts.any(|part| part["memory"].is_string()).then(|| "the exact `memory`".to_owned())).collect()
     }
 
-    /// Takes what reading loses from the operator's complete spec, alone or in a request; returns what it took, by name.
+    /// Takes what reading loses from the operator's complete spec, alone or in a request.
     ///
     /// # Errors
     /// If the file lacks a part of the spec, or describes another state of it.
-    pub fn complete(&mut self, file: &Value) -> Result<Vec<String>, String> {
+    pub fn complete(&mut self, file: &Value) -> Result<SpecCompletion, String> {
         if file.get("state").is_some() || file.get("database").is_some() {
             return Err("it is an answer of the control plane, which lacks the secrets too".to_owned());
         }
@@ -147,6 +147,7 @@ impl DatabaseSpec {
             return Err(format!("its `database_name` is not `{}`", text(&self.spec["database_name"])));
         }
         let mut taken = Vec::from_iter(take_memory(&mut self.spec, file, "the database")?);
+        let mut lacks_secrets = false;
         for (list, key, word) in [("nodes", "name", "db node"), ("services", "service_id", "service")] {
             for part in each(&mut self.spec, list) {
                 let name = format!("{word} {}", text(&part[key]));
@@ -154,12 +155,23 @@ impl DatabaseSpec {
                 let given = given.ok_or_else(|| format!("it lacks {name}"))?;
                 taken.extend(take_memory(part, given, &name)?);
                 if list == "services" {
-                    taken.push(take_config(part, given, &name)?);
+                    let secrets = take_config(part, given, &name)?.join(", ");
+                    lacks_secrets |= secrets.is_empty();
+                    taken.push(format!("{} of {name}", if secrets.is_empty() { "no secret" } else { &secrets }));
                 }
             }
         }
-        Ok(taken)
+        Ok(SpecCompletion { taken, lacks_secrets })
     }
+}
+
+/// What the operator's file added to a spec that was read.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct SpecCompletion {
+    /// Names only, never values.
+    pub(crate) taken: Vec<String>,
+    /// Set if it has no secret for one of the services.
+    pub(crate) lacks_secrets: bool,
 }
 
 fn take_memory(part: &mut Value, given: &Value, name: &str) -> Result<Option<String>, String> {
@@ -182,7 +194,7 @@ fn bytes(text: &str) -> Option<u64> {
     crate::text::size::read(text).or_else(|| crate::text::size::read(&format!("{text}B")))
 }
 
-fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<String, String> {
+fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<Vec<String>, String> {
     let mut config = given["config"].clone();
     for key in INITIAL {
         put(&mut config, key, None);
@@ -196,7 +208,7 @@ fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<String,
     if config.is_object() {
         put(service, "config", Some(config));
     }
-    Ok(if added.is_empty() { format!("no secret of {name}") } else { format!("{} of {name}", added.join(", ")) })
+    Ok(added)
 }
 
 /// Checks that `given` has all that was `read`, and lists the keys that it adds. `Err` holds the key that differs.
@@ -249,7 +261,7 @@ mod tests {
         file["port"] = json!(1);
         file["services"][0]["config"] = json!({"init_token": "t", "pipelines": [{"model": "m", "api_key": "k"}]});
         let mut spec = read();
-        assert_eq!(spec.complete(&file).unwrap(), ["`memory` of the database", "`api_key` of service rag"]);
+        assert_eq!(spec.complete(&file).unwrap().taken, ["`memory` of the database", "`api_key` of service rag"]);
         assert_eq!(spec.spec["services"][0]["config"], json!({"pipelines": [{"model": "m", "api_key": "k"}]}));
         assert_eq!((&spec.spec["memory"], &spec.spec["port"]), (&json!("2GiB"), &Value::Null));
         for (pointer, value, why) in [

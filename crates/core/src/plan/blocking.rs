@@ -1,0 +1,55 @@
+//! What the errors of a plan block, and which of them the operator may allow.
+
+use std::collections::BTreeSet;
+
+use super::StepAction;
+use super::finding::{Code, Guess, Severity};
+use super::planner::Planner;
+use crate::swarm::Database;
+
+/// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
+/// record.
+pub const GUESSES: [Code; 6] = [
+    Code::DatabaseReplicas,
+    Code::DatabaseStartFirst,
+    Code::MajorJump,
+    Code::VersionMismatch,
+    Code::ClusterNotWhole,
+    Code::NoReplicaStreams,
+];
+
+impl Planner<'_> {
+    /// Blocks the steps of the services that an error names, unless the operator allowed it. An error that names no service
+    /// blocks all steps.
+    pub(super) fn block(&mut self) {
+        let is_delegated = self.steps.iter().any(|step| step.via.is_some());
+        let mut blocked = BTreeSet::new();
+        let mut blocks_all = false;
+        for error in self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {
+            let mut databases = error.services.iter().filter_map(|name| Database::of(self.world.service_named(name)?));
+            let is_certain = (error.is(Code::DatabaseReplicas) || error.is(Code::DatabaseStartFirst))
+                && databases.any(|database| database.is_certain());
+            if !is_certain && let Some(code) = GUESSES.into_iter().find(|code| error.is(*code)) {
+                if self.options.allow.contains(code.name()) {
+                    error.severity = Severity::Warning;
+                    error.guess = Some(Guess::Allowed);
+                    "you allowed this; the reason of the change records it".clone_into(&mut error.hint);
+                    continue;
+                }
+                error.guess = Some(Guess::Blocks);
+                error.hint = format!("{}; if you know better: `O` (`--allow {code}`)", error.hint);
+            }
+            if is_delegated {
+                // Each request to the control plane builds on the one before, so none can be left out.
+                error.services.clear();
+            }
+            blocks_all |= error.services.is_empty();
+            blocked.extend(&error.services);
+        }
+        for step in &mut self.steps {
+            if step.action.is_active() && (blocks_all || blocked.contains(&step.name)) {
+                step.action = StepAction::Blocked;
+            }
+        }
+    }
+}
