@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::help;
-use clap::{Arg, Args as ClapArgs, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
+use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use pinnace_core::change::Probe;
 use pinnace_core::plan::CareOptions;
 use pinnace_core::plan::finding::Code;
@@ -71,7 +71,7 @@ fn real_file(text: &str) -> Result<PathBuf, &'static str> {
 }
 
 /// An edit of the pins in force.
-#[derive(Clone, Debug, Default, ClapArgs)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
     /// Pin a service, or a node of a database, to an image; without MEMBER the whole database or the single service; can be repeated
@@ -86,7 +86,7 @@ pub struct PinEditArgs {
 }
 
 /// What `plan` and `apply` change.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct WishArgs {
     #[command(flatten)]
@@ -118,7 +118,7 @@ pub enum UpdateLevel {
 }
 
 /// The arguments of `outdated` and `keep`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct SurveyArgs {
     /// Only this group or service
     pub group: Option<String>,
@@ -131,7 +131,7 @@ pub struct SurveyArgs {
 }
 
 /// Options that become part of a plan.
-#[derive(Clone, Debug, Default, ClapArgs)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Plan")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub struct PlanArgs {
@@ -153,7 +153,7 @@ pub struct PlanArgs {
     /// Update the services in this order; the others follow
     #[arg(long, value_name = "SERVICE,…", value_delimiter = ',')]
     pub order: Vec<String>,
-    /// Who updates a database of pgEdge; through its control plane, pins last, and without an edit, what runs does
+    /// Who updates a database of pgEdge; use the control plane, so that pins survive its updates
     #[arg(long, value_enum, value_name = "WHO")]
     pub via: Option<ViaArg>,
     /// Complete spec of that database (JSON), for the secrets and limits that the control plane does not give back
@@ -186,7 +186,7 @@ pub enum ViaArg {
 }
 
 /// The options of a rollback: what goes back, and how fast.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rollback")]
 pub struct RollbackArgs {
     /// Restore only the image, also of a failing service; the plan says what stays
@@ -264,7 +264,7 @@ pub enum OnFailureArg {
 }
 
 /// The acknowledgements that are given in advance.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
     /// Acknowledge the warnings of the plan
@@ -279,7 +279,7 @@ pub struct AckArgs {
 }
 
 /// Options for applying a plan.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct SharedApplyArgs {
     #[command(flatten)]
@@ -305,7 +305,7 @@ pub struct SharedApplyArgs {
 }
 
 /// Options for verbs that plan a change of a target and apply it.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct PlanApplyArgs {
     /// Print the plan, and do not apply it
     #[arg(long, help_heading = "Output")]
@@ -506,7 +506,7 @@ pub enum Verb {
         #[command(subcommand)]
         verb: JournalVerb,
     },
-    /// Show what an image is, and whether it keeps a contract; needs no engine
+    /// Show what an image is, and whether it satisfies a contract; needs no engine
     #[command(after_help = help::INSPECT)]
     Inspect(InspectArgs),
     /// Write, check or find the configuration
@@ -558,7 +558,7 @@ pub enum Verb {
 }
 
 /// Flags of every verb.
-#[derive(Clone, Debug, Default, ClapArgs)]
+#[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Connection")]
 pub struct CommonArgs {
     /// Docker context to use, or a cluster of the configuration (takes precedence over `DOCKER_HOST` and `DOCKER_CONTEXT`); can be repeated for commands that only read
@@ -638,7 +638,7 @@ pub enum JournalStoreArg {
 }
 
 /// The arguments of `console` and `demo`.
-#[derive(Clone, Debug, Default, ClapArgs)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub struct ConsoleArgs {
     /// Record the screen to this new file, for `pinnace replay FILE` and `asciinema play FILE`
     #[arg(long, value_name = "FILE", value_parser = real_file, help_heading = "Output")]
@@ -646,7 +646,7 @@ pub struct ConsoleArgs {
 }
 
 /// The arguments of `where`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(after_help = help::WHERE)]
 pub struct SearchArgs {
     /// Digest, repository, or repository with a tag
@@ -668,7 +668,7 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
 }
 
 /// The arguments of `logs`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(after_help = help::LOGS)]
 pub struct LogsArgs {
     /// GROUP, GROUP/SERVICE, the name of a service, or SERVICE.SLOT for the tasks of one slot
@@ -694,7 +694,7 @@ pub struct LogsArgs {
 }
 
 /// The arguments of `scale`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct ScaleArgs {
@@ -721,7 +721,7 @@ pub struct ScaleArgs {
 }
 
 /// The choice of what to do with an unfinished change.
-#[derive(Clone, Copy, Debug, Default, ClapArgs)]
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
 #[group(multiple = false)]
 #[command(next_help_heading = "Target")]
 pub struct ResumeChoice {
@@ -760,7 +760,7 @@ pub enum JournalVerb {
 }
 
 /// The arguments of `inspect`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct InspectArgs {
     /// Image to inspect: `[registry[:port]/]repository[:tag][@sha256:…]`
@@ -790,7 +790,7 @@ pub struct InspectArgs {
 }
 
 /// The arguments of `events`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct EventsArgs {
     /// Show only this group or service
     #[arg(value_name = "TARGET")]
@@ -807,7 +807,7 @@ pub struct EventsArgs {
 }
 
 /// The arguments of `report`.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct ReportArgs {
     /// Cover only this group or service
     pub group: Option<String>,
@@ -863,7 +863,7 @@ pub enum NodeVerb {
 }
 
 /// Options for verbs that change nodes.
-#[derive(Clone, Debug, ClapArgs)]
+#[derive(Clone, Debug, clap::Args)]
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
 pub struct NodeArgs {

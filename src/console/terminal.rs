@@ -18,7 +18,7 @@ use ratatui::{Frame, Terminal, TerminalOptions, Viewport};
 use rustix::process::{Signal, kill_current_process_group};
 
 use pinnace_core::settings::NotificationKind;
-use pinnace_tui::app::{Dialog, State, view as ui};
+use pinnace_tui::app::{Dialog, State, view};
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::layout::TerminalSize;
 
@@ -150,7 +150,7 @@ impl ConsoleTerminal {
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
         let (size, theme) = (state.model.size, &state.model.config.theme);
         if let Some(recorded) = &mut self.recorded {
-            draw_on(recorded, size, self.is_stale, |frame| ui::view(frame, state, theme))?;
+            draw_on(recorded, size, self.is_stale, |frame| view::view(frame, state, theme))?;
         }
         let values = self.values.clone();
         // They are kept only as long as they are shown.
@@ -158,8 +158,8 @@ impl ConsoleTerminal {
             values.lock().clear();
         }
         self.draw_frame(size, |frame| {
-            ui::view(frame, state, theme);
-            ui::reveal(frame, state, theme, &values.lock());
+            view::view(frame, state, theme);
+            view::reveal(frame, state, theme, &values.lock());
         })
     }
 

@@ -356,7 +356,7 @@ impl Cluster {
 /// Converts the engine's error about a query into a reason.
 fn why(fault: &DockerError) -> LookupError {
     if fault.is_filtered() {
-        return LookupError::filtered();
+        return LookupError::Filtered;
     }
     reason(fault.status(), fault.to_string())
 }

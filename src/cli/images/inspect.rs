@@ -1,4 +1,4 @@
-//! `pinnace inspect`: shows what an image is, and whether it keeps a contract.
+//! `pinnace inspect`: shows what an image is, and whether it satisfies a contract.
 //!
 //! The registry is asked directly. The engine, if one answers, contributes only its list of insecure registries.
 //! Without an engine, registries on this machine are contacted over plain HTTP, as an engine does by default.
@@ -14,7 +14,7 @@ use pinnace_core::image::contract;
 use pinnace_core::image::contract::{Contract, ContractError};
 use pinnace_core::image::inspect;
 use pinnace_core::image::inspect::{ContractVerdict, InspectionInput, MissingInfo};
-use pinnace_core::image::registry::{Facts, ImageFilesState, ImageInfo, LookupError};
+use pinnace_core::image::registry::{Facts, ImageFilesState, ImageInfo};
 use pinnace_core::image::{ImageRef, Platform, with_short_digest};
 use pinnace_core::plan::check::failure;
 use pinnace_core::text::size::size;
@@ -112,10 +112,8 @@ fn lacking(view: &InspectionInput<'_>, lack: &MissingInfo) -> Failure {
     match lack {
         MissingInfo::Failed(why) => {
             let said = failure(view.image, why, false);
-            // The wording of the TLS adapter's error.
-            let plain = matches!(why, LookupError::Unreachable(cause) if cause.contains("speaks plain http"));
             let hint = format!("add `--plain-http {}` to allow it for this command", view.image.host);
-            trouble(said.message, if plain { hint } else { said.hint })
+            trouble(said.message, if why.is_plain_http() { hint } else { said.hint })
         }
         MissingInfo::OtherPlatforms(platform, made) => {
             let made: Vec<String> = made.iter().map(ToString::to_string).collect();

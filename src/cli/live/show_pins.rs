@@ -25,6 +25,8 @@ struct PinsReport {
 struct ShownPin {
     key: String,
     image: String,
+    #[serde(skip)]
+    is_in_spec: bool,
 }
 
 #[derive(Serialize)]
@@ -54,16 +56,21 @@ pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<
             continue;
         }
         let doc = pins::read(&text);
-        let pin = |(key, image): (&pins::PinScope, &str)| ShownPin { key: key.to_string(), image: image.to_owned() };
+        let pin = |(key, image): (&pins::PinScope, &str)| ShownPin {
+            key: key.to_string(),
+            image: image.to_owned(),
+            is_in_spec: false,
+        };
         let services = world.members(&key).filter(|service| scope.holds(service)).map(|service| {
             let mut covering: Vec<ShownPin> = doc.covering(&key, service).into_iter().map(pin).collect();
-            covering.extend(
-                in_spec(service)
-                    .map(|image| ShownPin { key: "the control plane's spec".to_owned(), image: image.to_owned() }),
-            );
+            covering.extend(in_spec(service).map(|image| ShownPin {
+                key: "the control plane's spec".to_owned(),
+                image: image.to_owned(),
+                is_in_spec: true,
+            }));
             let mut covering = covering.into_iter();
             let (image, from) = match covering.next() {
-                Some(ShownPin { key, image }) => (image, key),
+                Some(ShownPin { key, image, .. }) => (image, key),
                 None => (service.image().to_owned(), "runs, no pin".to_owned()),
             };
             ShownService {
@@ -137,7 +144,7 @@ fn text(out: &Out, all: &[PinsReport]) {
                 service.image.clone(),
             ]);
             for pin in &service.shadowed {
-                let role = if pin.key.starts_with("the control") { "its next update" } else { "shadowed" };
+                let role = if pin.is_in_spec { "its next update" } else { "shadowed" };
                 rows.push(vec![String::new(), String::new(), format!("{role}: {}", pin.key), pin.image.clone()]);
             }
         }

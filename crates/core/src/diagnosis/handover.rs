@@ -310,10 +310,10 @@ fn happened(episode: &Episode<'_>, period: Period) -> String {
     let entry = &episode.entry;
     let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
     let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
-    let by = match by.strip_prefix("maybe ") {
-        _ if by.is_empty() => String::new(),
-        Some(guess) => format!(", maybe by {guess}"),
-        None => format!(", by {by}"),
+    let by = match by.as_str() {
+        "" => String::new(),
+        crate::history::MAYBE_CONTROL_PLANE => ", maybe by control plane".to_owned(),
+        by => format!(", by {by}"),
     };
     let why = entry.change().map(|change| &change.slot.labels.why).filter(|why| !why.is_empty());
     let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();

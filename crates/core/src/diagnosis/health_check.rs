@@ -41,7 +41,7 @@ impl Checkup {
 
     /// Returns it as labelled lines; none for a task without a known health check, unless the engine called it unhealthy.
     pub fn lines(&self, world: &World, task: &Task) -> Vec<(&'static str, String)> {
-        let command = self.command.clone().or_else(|| is_unhealthy(task).then(|| "that of its image".to_owned()));
+        let command = self.command.clone().or_else(|| task.was_unhealthy().then(|| "that of its image".to_owned()));
         let Some(command) = command else { return Vec::new() };
         let last = match (&self.last, &task.container) {
             (Ok(last), _) => last.clone(),
@@ -58,10 +58,6 @@ impl Checkup {
     }
 }
 
-fn is_unhealthy(task: &Task) -> bool {
-    task.error.contains("unhealthy")
-}
-
 /// Returns whether a task is on the node of the connected engine.
 fn is_near(world: &World, task: &Task) -> bool {
     task.node.as_ref() == Some(&world.engine.node)
@@ -71,7 +67,7 @@ fn is_near(world: &World, task: &Task) -> bool {
 /// that obeys such a stop with exit code 0.
 pub fn is_suspect(service: &Service, task: &Task) -> bool {
     let may_be = matches!(task.state, TaskState::Starting | TaskState::Complete) && !service.mode.is_job();
-    task.container.is_some() && (is_unhealthy(task) || (may_be && service.health_check != HealthCheck::Disabled))
+    task.container.is_some() && (task.was_unhealthy() || (may_be && service.health_check != HealthCheck::Disabled))
 }
 
 /// Returns the task whose health check may explain a service's trouble: if possible, one whose output can be read.
@@ -81,7 +77,7 @@ pub fn suspect<'a>(world: &'a World, service: &Service) -> Option<&'a Task> {
     let tasks = world.tasks(&service.id).iter().filter(|task| !is_well && *task.image == *service.image());
     tasks
         .filter(|task| is_suspect(service, task))
-        .max_by_key(|task| (is_near(world, task), is_unhealthy(task), task.created))
+        .max_by_key(|task| (is_near(world, task), task.was_unhealthy(), task.created))
 }
 
 /// Returns the command for a shell in a task's container; `None` unless it runs. `is_local` says that `docker` alone reaches the

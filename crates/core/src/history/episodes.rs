@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::TimelineEntry;
 use crate::journal::{ExternalEvent, ExternalEventKind, is_well};
+use crate::plan::NodeAction;
 use crate::swarm::id::ServiceId;
 use crate::swarm::{GroupKey, GroupKind, HealthState};
 use crate::text::name_list::counted;
@@ -68,10 +69,14 @@ pub fn episodes<'a>(entries: &[TimelineEntry<'a>]) -> Vec<Episode<'a>> {
 
 fn takes_a_node(entry: &TimelineEntry<'_>) -> bool {
     match entry {
-        TimelineEntry::Change(change) => {
-            change.slot.group().is_some_and(|group| group.kind == GroupKind::Nodes)
-                && entry.describe().contains("drain")
-        }
+        TimelineEntry::Change(change) => match &change.record {
+            Some(record) => record.plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)),
+            // Without its record, only the stored summary tells.
+            None => {
+                change.slot.group().is_some_and(|group| group.kind == GroupKind::Nodes)
+                    && change.slot.labels.sum.contains("drain")
+            }
+        },
         TimelineEntry::Event(event) => {
             matches!(&event.what, ExternalEventKind::Node { condition, .. } if condition == "down" || condition == "drained")
         }

@@ -95,9 +95,7 @@ pub(crate) fn run_time(task: &Task, service: &Service, now: Time) -> Option<Dura
         TaskState::Complete | TaskState::Shutdown => task.error.is_empty() && life >= LONG_RUN + idle,
         // The error of a container that ran and ended by itself; other errors come from containers that never started
         // or never became healthy. Its life may be a long wait or pull before a short run.
-        TaskState::Failed => {
-            life >= HOUR + idle && task.error.starts_with("task: non-zero exit") && !task.error.contains("unhealthy")
-        }
+        TaskState::Failed => life >= HOUR + idle && task.exited_with_error() && !task.was_unhealthy(),
         _ => false,
     };
     proves.then_some(life)

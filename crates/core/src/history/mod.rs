@@ -50,6 +50,7 @@ pub use rollback_target::RollbackTarget;
 pub use rolled_back::RolledBack;
 pub use service_steps::{CandidateSource, ServiceChangeEntry, steps};
 pub(crate) use service_steps::{redone, unread};
+pub(crate) use service_update::MAYBE_CONTROL_PLANE;
 pub use target::{TargetSearch, undoes_rollback, way_back};
 pub(crate) use target::{image_way_back, journal_way, was_rolled_back};
 pub use timeline::{TimelineEntry, incident_timeline, since, timeline};

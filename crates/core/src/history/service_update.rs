@@ -296,11 +296,14 @@ fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     }
 }
 
+/// Stored with events, as their client.
+pub(crate) const MAYBE_CONTROL_PLANE: &str = "maybe control plane";
+
 /// Returns the client that probably gave a service another image, in a few words; empty if nothing points to one.
 pub(super) fn likely_client(service: &Service) -> &'static str {
     match likely_author(service) {
         DriftAuthor::StackDeploy => "likely docker stack deploy",
-        DriftAuthor::ControlPlane => "maybe control plane",
+        DriftAuthor::ControlPlane => MAYBE_CONTROL_PLANE,
         DriftAuthor::ServiceRollback => "docker service rollback",
         DriftAuthor::Engine | DriftAuthor::Change(_) | DriftAuthor::Unknown => "",
     }
@@ -310,7 +313,7 @@ pub(super) fn likely_client(service: &Service) -> &'static str {
 pub(super) fn likely_editor(service: &Service) -> &'static str {
     match service.rollback() {
         Some(RollbackOrigin::Client) => "docker service rollback",
-        _ if service.label(DATABASE).is_some_and(|id| !id.is_empty()) => "maybe control plane",
+        _ if service.label(DATABASE).is_some_and(|id| !id.is_empty()) => MAYBE_CONTROL_PLANE,
         _ => "",
     }
 }

@@ -192,13 +192,16 @@ impl<'a> TimelineEntry<'a> {
 
     /// Describes the entry beside the name of its group, which is left out if the member has the same name.
     pub fn describe_beside_group(&self, offset: i32) -> String {
-        let text = self.describe_at(offset);
-        let rest = text.strip_prefix(&self.group_name()).and_then(|rest| rest.strip_prefix(": "));
-        rest.map_or_else(|| text.clone(), str::to_owned)
+        if let Self::Gap(_) = self { self.describe_at(offset) } else { self.describe_beside(Some(&self.group_name())) }
     }
 
     /// Describes in one line what was done, and to which member of the group.
     pub fn describe(&self) -> String {
+        self.describe_beside(None)
+    }
+
+    fn describe_beside(&self, group: Option<&str>) -> String {
+        let of = |member: &str| if Some(member) == group { String::new() } else { format!("{member}: ") };
         let is_least = matches!(self, Self::Event(event) if event.may_be_earlier());
         let earlier = if is_least { "maybe earlier: " } else { "" };
         match self {
@@ -206,27 +209,27 @@ impl<'a> TimelineEntry<'a> {
                 let orders = entry.slot.labels.orders();
                 let takeover = orders.iter().rfind(|order| order.order == TAKEOVER);
                 let takeover = takeover.map(|order| format!("; taken over by {}", operator_name(&order.by)));
-                describe_change(entry) + &takeover.unwrap_or_default()
+                describe_change(entry, of) + &takeover.unwrap_or_default()
             }
             Self::Event(event) => clean(&match &event.what {
                 ExternalEventKind::Deployed { member, from, to, edits, .. } => {
                     let (from, to) = apart(from, to);
                     let others = if edits.is_empty() { String::new() } else { format!("; {}", describe_edits(edits)) };
-                    format!("{member}: {earlier}{to} (was {from}){others}")
+                    format!("{}{earlier}{to} (was {from}){others}", of(member))
                 }
                 ExternalEventKind::Service { member, action, image, edits, .. } => match action {
-                    ServiceAction::Created if image.is_empty() => format!("{member}: its first image is not known"),
-                    ServiceAction::Created => format!("{member}: with {}", without_digest(image)),
-                    ServiceAction::Edited => format!("{member}: {earlier}{}", describe_edits(edits)),
-                    ServiceAction::Removed => format!("{member}: {earlier}its image was {}", without_digest(image)),
+                    ServiceAction::Created if image.is_empty() => format!("{}its first image is not known", of(member)),
+                    ServiceAction::Created => format!("{}with {}", of(member), without_digest(image)),
+                    ServiceAction::Edited => format!("{}{earlier}{}", of(member), describe_edits(edits)),
+                    ServiceAction::Removed => format!("{}{earlier}its image was {}", of(member), without_digest(image)),
                 },
                 ExternalEventKind::EngineRolledBack { member, to, .. } => {
-                    format!("{member}: the engine rolled back to {}", short(to))
+                    format!("{}the engine rolled back to {}", of(member), short(to))
                 }
                 ExternalEventKind::Health { member, state, cause, .. } => match cause.as_str() {
-                    "" if is_well(state) => format!("{member}: {earlier}needs no attention any more"),
-                    "" => format!("{member}: {earlier}the cause was not known yet"),
-                    cause => format!("{member}: {earlier}{cause}"),
+                    "" if is_well(state) => format!("{}{earlier}needs no attention any more", of(member)),
+                    "" => format!("{}{earlier}the cause was not known yet", of(member)),
+                    cause => format!("{}{earlier}{cause}", of(member)),
                 },
                 ExternalEventKind::Registry { condition, .. } if condition == "reachable" => {
                     "answers this machine again".to_owned()
@@ -247,8 +250,8 @@ impl<'a> TimelineEntry<'a> {
     }
 }
 
-/// Describes in one line what a change did.
-fn describe_change(entry: &ChangeEntry) -> String {
+/// Describes in one line what a change did. `of` gives the words that lead in what is said of a member.
+fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
     if entry.slot.is_foreign() {
         return "change of a newer pinnace".to_owned();
     }
@@ -258,7 +261,7 @@ fn describe_change(entry: &ChangeEntry) -> String {
     if record.plan.kind == PlanKind::Nodes {
         return clean(&record.plan.describe_nodes());
     }
-    let active: Vec<&Step> = record.plan.active().map(|(_, unit)| unit).collect();
+    let active: Vec<&Step> = record.plan.active().map(|(_, step)| step).collect();
     let Some(first) = active.first() else {
         let plan = &record.plan;
         let does_anything = plan.changes_pins() || !plan.accepts.is_empty() || plan.ends_hold.is_some();
@@ -267,7 +270,7 @@ fn describe_change(entry: &ChangeEntry) -> String {
     let Values { from, to } = first.values(short);
     if first.image().is_none() {
         let more = if active.len() == 1 { String::new() } else { format!(", and {} more", active.len() - 1) };
-        return clean(&format!("{}: {from} → {to}{more}", first.member));
+        return clean(&format!("{}{from} → {to}{more}", of(&first.member)));
     }
     let target = |step: &Step| step.values(str::to_owned).to;
     let same = active.iter().all(|step| target(step) == target(first));
@@ -275,7 +278,7 @@ fn describe_change(entry: &ChangeEntry) -> String {
     let more = if same { String::new() } else { " and others".to_owned() };
     let image = first.parts_alone().map_or(to, |parts| format!("the earlier {parts}"));
     clean(&match active.as_slice() {
-        [unit] => format!("{}: {word}{image}", unit.member),
+        [step] => format!("{}{word}{image}", of(&step.member)),
         _ => format!("{word}{image}{more} · {}", counted(active.len(), "service")),
     })
 }

@@ -105,9 +105,9 @@ pub(crate) fn leading(tag: &str) -> Option<Version> {
 /// The expectation whether a tag keeps naming the same image, with the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TagMutability {
-    /// A tag that is expected to name the same image permanently; holds the reason as a clause.
+    /// A tag that is expected to name the same image permanently; holds the reason, without its subject.
     Immutable(&'static str),
-    /// A tag that is expected to move to newer images; holds the reason as a clause.
+    /// A tag that is expected to move to newer images; holds the reason, without its subject.
     Floating(&'static str),
 }
 
@@ -118,9 +118,9 @@ impl TagMutability {
     }
 
     /// Returns the reason, a clause without a full stop.
-    pub fn why(self) -> &'static str {
+    pub fn why(self) -> String {
         match self {
-            Self::Immutable(why) | Self::Floating(why) => why,
+            Self::Immutable(why) | Self::Floating(why) => format!("it {why}"),
         }
     }
 }
@@ -132,26 +132,22 @@ pub fn constancy(tag: &str) -> TagMutability {
     let is_date = last.len() == 8 && number(last).is_some_and(|date| (19_700_101..=29_991_231).contains(&date));
     let is_commit = (7..=40).contains(&last.len()) && is_hex(last) && last.bytes().any(|b| b.is_ascii_digit());
     if is_date {
-        return Immutable("it ends in a date");
+        return Immutable("ends in a date");
     }
     if last.len() > 8 && number(last).is_some() {
-        return Immutable("it ends in a build number");
+        return Immutable("ends in a build number");
     }
     if is_commit {
-        return Immutable("it ends in a commit");
+        return Immutable("ends in a commit");
     }
     if let Some(tag) = PgEdgeTag::parse(tag) {
-        return if tag.build().is_some() {
-            Immutable("it has a build number")
-        } else {
-            Floating("it has no build number")
-        };
+        return if tag.build().is_some() { Immutable("has a build number") } else { Floating("has no build number") };
     }
     match leading(tag).map(|version| version.0.len()) {
-        Some(3) => Immutable("it is a full version"),
-        Some(2) => Floating("it names no patch version"),
-        Some(_) => Floating("it names a major version only"),
-        None => Floating("it names no version"),
+        Some(3) => Immutable("is a full version"),
+        Some(2) => Floating("names no patch version"),
+        Some(_) => Floating("names a major version only"),
+        None => Floating("names no version"),
     }
 }
 

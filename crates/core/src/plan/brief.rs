@@ -64,15 +64,16 @@ impl Plan {
             }
         }
         all.sort_by_key(|(remark, _)| !remark.is_risk);
-        let (has_several, more) = (self.active().nth(1).is_some(), all.len().saturating_sub(REMARKS));
-        let named = |(remark, names): (&Remark, Vec<&str>)| {
-            let text =
-                if has_several { format!("{}: {}", join_names(&names, 3), remark.text) } else { remark.text.clone() };
-            Remark { text: clean(&text), is_risk: remark.is_risk }
-        };
-        let more =
-            (more > 0).then(|| Remark::fact(format!("{more} more such {} in the details", plural(more, "note"))));
-        all.into_iter().take(REMARKS).map(named).chain(more).collect()
+        let has_several = self.active().nth(1).is_some();
+        let mut remarks = Vec::new();
+        for (remark, names) in all.iter().take(REMARKS) {
+            let names = if has_several { format!("{}: ", join_names(names, 3)) } else { String::new() };
+            remarks.push(Remark { text: clean(&(names + &remark.text)), is_risk: remark.is_risk });
+        }
+        if let more @ 1.. = all.len() - remarks.len() {
+            remarks.push(Remark::fact(format!("{more} more such {} in the details", plural(more, "note"))));
+        }
+        remarks
     }
 
     /// Returns whether a finding needs no subject beside this plan, because nothing else could be meant.

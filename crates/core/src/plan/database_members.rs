@@ -25,25 +25,25 @@ impl<'a> Planner<'a> {
         if self.steps.iter().any(|step| step.via.is_some()) {
             return;
         }
-        let (world, managed) = (self.world, self.managed);
-        let role = |unit: &Step| {
-            let service = unit.service().and_then(|of| world.services.get(of.id));
+        let Self { world, managed, .. } = *self;
+        let role = |step: &Step| {
+            let service = step.service().and_then(|of| world.services.get(of.id));
             service.map_or(MemberRole::Unknown, |service| role_of(service, managed))
         };
         if self.group.kind == GroupKind::Database {
             self.steps
-                .sort_by_cached_key(|unit| (unit.member.clone(), role(unit), unit.hosts.clone(), unit.name.clone()));
+                .sort_by_cached_key(|step| (step.member.clone(), role(step), step.hosts.clone(), step.name.clone()));
         } else {
             // The members change places with each other; all other services keep theirs.
             for places in self.databases(|_| true) {
                 let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
                 members.sort_by_key(role);
-                places.into_iter().zip(members).for_each(|(at, unit)| self.steps[at] = unit);
+                places.into_iter().zip(members).for_each(|(at, step)| self.steps[at] = step);
             }
         }
         let order = &self.options.order;
         if !order.is_empty() {
-            self.steps.sort_by_key(|unit| order.iter().position(|id| unit.is_on(id)).unwrap_or(order.len()));
+            self.steps.sort_by_key(|step| order.iter().position(|id| step.is_on(id)).unwrap_or(order.len()));
         }
     }
 
@@ -67,10 +67,10 @@ impl<'a> Planner<'a> {
     /// Adds a finding if the plan restarts several members of a database.
     pub(crate) fn note_members(&mut self) {
         for places in
-            self.databases(|unit| unit.action.is_active() && unit.effect.restarts > 0 && unit.party().is_none())
+            self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && step.party().is_none())
         {
             let members: Vec<(&Step, &Service)> =
-                places.iter().map(|at| &self.steps[*at]).filter_map(|unit| Some((unit, self.service(unit)?))).collect();
+                places.iter().map(|at| &self.steps[*at]).filter_map(|step| Some((step, self.service(step)?))).collect();
             let found = match self.group.kind {
                 GroupKind::Database => self.unknown_primary(&members),
                 _ => self.unwatched_members(&members),

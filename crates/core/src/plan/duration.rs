@@ -25,17 +25,17 @@ pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
 pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
     let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
-    let Some(service) = service.filter(|_| matches!(step.kind, StepKind::Image(_))) else {
+    let (Some(service), StepKind::Image(image)) = (service, &step.kind) else {
         let stops = step.effect.restarts + step.effect.ends > 0;
         return if stops { STOP + start } else { start };
     };
-    let (policy, batches) = (&service.policy, batches(&service.policy, step.effect.restarts));
+    let policy = &service.policy;
+    let batches = batches(policy, step.effect.restarts);
     let runs_none = world.health(&service.id).is_some_and(|health| health.running == 0);
     let batch = if runs_none || policy.start_first { start } else { STOP + start };
     let is_watched =
         batches > 0 && !service.mode.is_job() && !one_shot::has_finished(service, world.tasks(&service.id));
-    let held =
-        step.image().and_then(|image| image.care.canary?.release_after).map(Duration::from_secs).unwrap_or_default();
+    let held = image.care.canary.and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
     let monitor = if is_watched { policy.monitor } else { START }.saturating_add(held);
     batch
         .saturating_mul(batches)

@@ -28,7 +28,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
             let what = if there { "needs no change any more" } else { "no longer exists" };
             return Some(format!("{} {what}", clean(&step.name)));
         };
-        if let Some(what) = of_unit(step, now, new) {
+        if let Some(what) = step_difference(step, now, new) {
             return Some(what);
         }
     }
@@ -60,7 +60,7 @@ fn also_stopped(step: &Step, now: &Step) -> Option<String> {
     Some(format!("a drain of {} would also stop {} now", clean(&step.name), clean(&task.service)))
 }
 
-fn of_unit(step: &Step, now: &Step, new: &Plan) -> Option<String> {
+fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
     let name = clean(&step.name);
     let services = step.service().zip(now.service());
     if let Some((_, now)) = services.filter(|(then, now)| then.from != now.from) {

@@ -174,7 +174,7 @@ impl ReplicaTarget {
         }
         let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
         // `parse` would take a second plus sign. The engine takes more than 32 bits, and no swarm could run them.
-        let number = digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+'));
+        let number = if digits.starts_with('+') { None } else { digits.parse::<u32>().ok() };
         let number = u64::from(number.ok_or_else(|| format!("`{}` is not a number of replicas", clean(text)))?);
         Ok(Self::Count(match text.chars().next() {
             Some('+') => now.saturating_add(number),

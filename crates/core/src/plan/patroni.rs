@@ -1,5 +1,7 @@
 //! The members of Patroni clusters in a plan: their rules, their order, and what stands in their way.
 
+use std::collections::BTreeSet;
+
 use super::planner::Planner;
 use super::{NodeAction, PlanKind, Step};
 use crate::image::registry::FactQuery;
@@ -46,8 +48,7 @@ impl<'a> Planner<'a> {
         match self.report(query)? {
             DatabaseReport::Silent(why) => {
                 let message = format!("the roles of its database are not known: {why}");
-                let finding = Finding::new(Severity::Error, Code::PatroniUnreachable, group.to_string(), message);
-                self.findings.push(finding.hint("plan again"));
+                self.raise(Severity::Error, Code::PatroniUnreachable, message, "plan again");
                 None
             }
             report => Some((report.survey()?, services)),
@@ -56,20 +57,16 @@ impl<'a> Planner<'a> {
 
     /// Gives the steps that stop members their rules, and puts them in order.
     pub(super) fn guard_members(&mut self) {
-        let stops =
-            |step: &Step| step.action.is_active() && step.effect.restarts + step.effect.ends > 0 && step.via.is_none();
-        let is_drain = |step: &Step| {
-            step.node_action() == Some(NodeAction::Drain) || step.replicas().is_some_and(|replicas| replicas.to == 0)
-        };
-        let steps =
-            self.steps.iter().enumerate().filter(|(_, step)| stops(step) && (step.image().is_some() || is_drain(step)));
         let mut stopped: Vec<(usize, &'a Service)> = Vec::new();
-        for (at, step) in steps {
-            stopped.extend(step.touched().into_iter().filter_map(|id| Some((at, self.world.services.get(id)?))));
+        for (at, step) in self.steps.iter().enumerate() {
+            let stops_tasks = step.action.is_active() && step.effect.restarts + step.effect.ends > 0;
+            let is_drain =
+                step.node_action() == Some(NodeAction::Drain) || step.replicas().is_some_and(|count| count.to == 0);
+            if stops_tasks && step.via.is_none() && (step.image().is_some() || is_drain) {
+                stopped.extend(step.touched().into_iter().filter_map(|id| Some((at, self.world.services.get(id)?))));
+            }
         }
-        let mut groups: Vec<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
-        groups.sort();
-        groups.dedup();
+        let groups: BTreeSet<GroupKey> = stopped.iter().map(|(_, service)| GroupKey::of(service)).collect();
         for (at, service) in &stopped {
             self.findings.extend(doubt(service).map(|finding| finding.on([self.steps[*at].name.clone()])));
         }
@@ -83,7 +80,7 @@ impl<'a> Planner<'a> {
                 let members: Vec<Stopped<'_>> = stopped.iter().filter_map(find).collect();
                 let services: Vec<_> =
                     services.iter().filter(|one| cluster.member(&one.id).is_some()).cloned().collect();
-                self.guard_cluster((survey, cluster), &services, members);
+                self.guard_cluster(survey, cluster, &services, members);
             }
         }
         self.order_members();
@@ -96,14 +93,15 @@ impl<'a> Planner<'a> {
 
     fn guard_cluster(
         &mut self,
-        (survey, cluster): (&Survey, &PatroniCluster),
+        survey: &Survey,
+        cluster: &PatroniCluster,
         services: &[MemberService],
         mut members: Vec<Stopped<'_>>,
     ) {
         let is_down = services
             .iter()
             .all(|one| self.world.health(&one.id).is_some_and(|health| health.running == 0 || health.state.is_loop()));
-        let silence = survey.silence.as_ref().filter(|_| !cluster.has_answered && !is_down);
+        let silence = if cluster.has_answered || is_down { None } else { survey.silence.as_ref() };
         let is_drain = self.stops_for_good();
         members.sort_by_key(|one| PlannedRole::of(cluster, one.member));
         for (nth, one) in members.iter().enumerate() {
@@ -132,7 +130,9 @@ impl<'a> Planner<'a> {
             rule.allows_no_replica = self.options.allow.contains(Code::NoReplicaStreams.name());
             rule.allows_not_whole = self.options.allow.contains(Code::ClusterNotWhole.name());
             let step = &mut self.steps[one.at];
-            step.image_mut().and_then(|image| image.pace.as_mut()).into_iter().for_each(|pace| pace.together = false);
+            if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
+                pace.together = false;
+            }
             step.members.push(rule);
         }
         let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
@@ -144,22 +144,24 @@ impl<'a> Planner<'a> {
 
     /// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
     fn foresee(&mut self, cluster: &PatroniCluster, one: &Stopped<'_>, rule: &mut MemberRule, before: &[ServiceId]) {
-        let (is_drain, goes_back) = (self.stops_for_good(), self.kind == PlanKind::Rollback);
+        let is_drain = self.stops_for_good();
+        let goes_back = self.kind == PlanKind::Rollback;
         let is_tolerant = goes_back || self.options.allow.contains(Code::ClusterNotWhole.name());
-        let mended = |member: &Member| {
-            let is_mended = is_tolerant && !is_drain && before.iter().any(|service| member.is(service));
-            // Patroni chooses another synchronous replica by itself.
-            let is_synchronous = member.is_synchronous || (is_mended && cluster.is_synchronous);
-            Member { streams: if is_mended { Some(true) } else { member.streams }, is_synchronous, ..member.clone() }
-        };
-        let then = PatroniCluster { members: cluster.members.iter().map(mended).collect(), ..cluster.clone() };
+        let mut then = cluster.clone();
+        for member in &mut then.members {
+            if is_tolerant && !is_drain && before.iter().any(|service| member.is(service)) {
+                member.streams = Some(true);
+                // Patroni chooses another synchronous replica by itself.
+                member.is_synchronous |= cluster.is_synchronous;
+            }
+        }
         let waiting = if is_drain { before.to_vec() } else { Vec::new() };
         let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
         let name = self.steps[one.at].name.clone();
         let about = |severity, code, message: &str| {
             Finding::new(severity, code, one.member.title.clone(), message).on([name.clone()])
         };
-        let mut way = if is_tolerant { &then } else { cluster }.way(rule, &situation);
+        let mut way = then.way(rule, &situation);
         if is_tolerant && !goes_back && !is_drain {
             // What was allowed is on the record as the finding that it overrides.
             if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
@@ -226,12 +228,8 @@ impl<'a> Planner<'a> {
 fn doubt(service: &Service) -> Option<Finding> {
     Some(match doubts(service)? {
         Doubt::Label(mistake) => {
-            let finding = Finding::new(
-                Severity::Warning,
-                Code::PatroniLabel,
-                member_of(service),
-                format!("`{LABEL}`: {mistake}"),
-            );
+            let message = format!("`{LABEL}`: {mistake}");
+            let finding = Finding::new(Severity::Warning, Code::PatroniLabel, member_of(service), message);
             finding.hint("it takes `off`, or any of `port=N,tls,user=NAME,secret=NAME`; until then it counts as empty")
         }
         Doubt::SeveralTasks => {

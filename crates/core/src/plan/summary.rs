@@ -44,8 +44,8 @@ impl Plan {
     pub fn headline(&self) -> String {
         let active: Vec<&Step> = self.active().map(|(_, step)| step).collect();
         let sum = |count: fn(&Step) -> u64| active.iter().map(|step| count(step)).fold(0, u64::saturating_add);
-        let (starts, stays) =
-            (sum(|step| step.effect.restarts.saturating_add(step.effect.starts)), sum(|step| step.effect.stays));
+        let starts = sum(|step| step.effect.restarts.saturating_add(step.effect.starts));
+        let stays = sum(|step| step.effect.stays);
         let ends = sum(|step| step.effect.ends);
         if self.has_nothing_to_do() {
             return "nothing to do".to_owned();

@@ -134,6 +134,10 @@ pub fn is_about_image(error: &str) -> bool {
     is_request || is_denied || FAILED_PULL.iter().any(|part| lower.contains(part))
 }
 
+pub(super) fn is_about_health(error: &str) -> bool {
+    error.contains("unhealthy")
+}
+
 impl Task {
     /// Returns what the engine adds to the state of an ended task: its message, unless it repeats the state, and the exit
     /// code.
@@ -156,6 +160,15 @@ impl Task {
     /// failures (seen on 28.5), and replaces the task.
     pub(crate) fn was_interrupted(&self) -> bool {
         self.state.is_failure() && (self.error.ends_with("context canceled") || self.lost_its_container())
+    }
+
+    pub(crate) fn was_unhealthy(&self) -> bool {
+        is_about_health(&self.error)
+    }
+
+    /// Returns whether its error says that the program ended with another exit code than 0.
+    pub fn exited_with_error(&self) -> bool {
+        self.error.starts_with("task: non-zero exit")
     }
 
     /// Returns whether its container is gone, which the engine finds after a crash.

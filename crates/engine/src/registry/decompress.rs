@@ -67,7 +67,8 @@ struct LimitedReader<'a, R> {
 impl<R: Read> Read for LimitedReader<'_, R> {
     fn read(&mut self, to: &mut [u8]) -> io::Result<usize> {
         let some = self.from.read(to)?;
-        *self.left = self.left.checked_sub(some as u64).ok_or_else(|| io::Error::other(BOMB))?;
+        *self.left =
+            self.left.checked_sub(some as u64).ok_or_else(|| io::Error::new(io::ErrorKind::FileTooLarge, BOMB))?;
         Ok(some)
     }
 }
@@ -230,5 +231,5 @@ fn cause(error: &io::Error) -> String {
     }
     // Our own message is a whole sentence; the libraries' messages repeat the input that they failed on.
     let said: String = clean(&error.to_string()).chars().take(SAID).collect();
-    if said == BOMB { said } else { format!("it cannot be unpacked: {said}") }
+    if error.kind() == io::ErrorKind::FileTooLarge { said } else { format!("it cannot be unpacked: {said}") }
 }

@@ -109,7 +109,7 @@ impl EngineFallbackResolver {
 fn both(ours: &str, engine: Result<ResolvedImage, LookupError>) -> Result<ResolvedImage, LookupError> {
     engine.map_err(|why| match why {
         LookupError::Unreachable(theirs) => LookupError::Unreachable(format!("{ours}; the engine: {theirs}")),
-        why if why.is_filtered() => LookupError::Unreachable(format!("{ours}; {}", why.text())),
+        why @ LookupError::Filtered => LookupError::Unreachable(format!("{ours}; {}", why.text())),
         why => why,
     })
 }
@@ -227,8 +227,7 @@ mod tests {
             let registry = Fake::new(move |_| status(code)).registry(CredentialStore::default());
             let found = resolver.image(&image, &registry, |_| async { Ok(fact()) }, || Time(7)).await;
             assert_eq!(found.known().is_some(), via_engine, "{code}");
-            let failed =
-                resolver.image(&image, &registry, |_| async { Err(LookupError::filtered()) }, || Time(7)).await;
+            let failed = resolver.image(&image, &registry, |_| async { Err(LookupError::Filtered) }, || Time(7)).await;
             assert_eq!(failed.failed(), registry.look(&image).await.err().as_ref(), "{code}: our own cause stays");
         }
     }

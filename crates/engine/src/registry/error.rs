@@ -31,7 +31,7 @@ pub enum RegistryConnectError {
     #[error("cannot connect to {0}: {1}")]
     Refused(String, String),
     /// The host answers a TLS handshake in plain HTTP.
-    #[error("no TLS with {0}: it speaks plain http, and this engine does not declare it insecure")]
+    #[error("no TLS with {0}: {plain}, and this engine does not declare it insecure", plain = LookupError::PLAIN_HTTP)]
     PlainHttp(String),
     /// The TLS handshake failed, or its settings could not be loaded; the second value is the cause.
     #[error("no TLS with {0}: {1}")]

@@ -145,7 +145,7 @@ impl RegistryClientInner {
         // Its digest is not that of its bytes.
         let kind = content_type(&answer.headers);
         if kind.contains("manifest.v1+") && kind.contains("vnd.docker") {
-            return Err(LookupError::old_format(&kind));
+            return Err(LookupError::OldFormat(kind));
         }
         let digest = Digest::parse(&format!("sha256:{}", hex(&Sha256::digest(&answer.body))));
         digest.map(|digest| (digest, answer)).ok_or_else(|| LookupError::Other("no digest".to_owned()))

@@ -31,7 +31,7 @@ pub struct TourInstruction {
     /// The key to press and its label; none while the operator only has to wait.
     pub key: Option<(String, &'static str)>,
     /// The instruction, one sentence.
-    pub text: &'static str,
+    pub text: String,
 }
 
 /// Hides the tour, or shows it again.
@@ -84,11 +84,11 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
     let Some(step) = tour.next() else {
         return Some(TourInstruction {
             key: key(state, Action::Tour),
-            text: "that was the last step; try anything, it all ends with the demo",
+            text: "that was the last step; try anything, it all ends with the demo".to_owned(),
         });
     };
     if step == TourStep::Watch {
-        return Some(TourInstruction { key: None, text: step.describe() });
+        return Some(TourInstruction { key: None, text: step.describe().to_owned() });
     }
     if let Some((action, key)) = ways(state, step).iter().find_map(|action| Some((*action, key(state, *action)?))) {
         let text = match action {
@@ -100,13 +100,11 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
             Action::History if step == TourStep::Undo => "then roll back from there",
             _ => step.describe(),
         };
-        return Some(TourInstruction { key: Some(key), text });
+        return Some(TourInstruction { key: Some(key), text: text.to_owned() });
     }
     // The step is not possible from here: leave the text, or go back one screen.
     let out = [Action::LeaveEditor, way_out(state)].into_iter().find_map(|action| key(state, action));
-    let text = onward(step);
-    // Without a key before it, it is a sentence of its own.
-    let text = if out.is_none() { text.trim_start_matches("then ") } else { text };
+    let text = if out.is_some() { format!("then {}", onward(step)) } else { onward(step).to_owned() };
     Some(TourInstruction { key: out, text })
 }
 
@@ -136,12 +134,12 @@ fn ways(state: &State, step: TourStep) -> &'static [Action] {
 
 fn onward(step: TourStep) -> &'static str {
     match step {
-        TourStep::Find => "then open a service with a problem",
-        TourStep::Changed => "then look at what changed",
-        TourStep::Pin => "then look at the pins",
-        TourStep::Plan => "then open a plan",
-        TourStep::Apply | TourStep::Watch => "then apply a plan",
-        TourStep::Undo => "then look at the history",
+        TourStep::Find => "open a service with a problem",
+        TourStep::Changed => "look at what changed",
+        TourStep::Pin => "look at the pins",
+        TourStep::Plan => "open a plan",
+        TourStep::Apply | TourStep::Watch => "apply a plan",
+        TourStep::Undo => "look at the history",
     }
 }
 
@@ -198,6 +196,6 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
             .put(StyleRole::KeyLabel, label)
             .put(StyleRole::Dim, ": ");
     }
-    pen.put(StyleRole::Text, told.text);
+    pen.put(StyleRole::Text, &told.text);
     draw(frame, area, 2, &pen.line());
 }

@@ -14,29 +14,28 @@ use crate::wrap::{width, wrapped};
 /// The groups in their order, each with its actions.
 #[rustfmt::skip]
 const PURPOSES: [(&str, &[Action]); 8] = {
-    use Action as A;
     [
         ("CHANGE", &[
-            A::Apply, A::Acknowledge, A::AcceptUnverified, A::Override, A::ContinuePastFailure, A::Rollback, A::ResumeKeep,
-            A::Stop, A::Candidates, A::PickImage, A::Pins, A::Edit, A::Plan, A::Revert, A::ToPin, A::AcceptDrift,
-            A::MakePermanent, A::Redeploy, A::ScaleUp, A::ScaleDown, A::SetReplicas, A::NodeActions,
+            Action::Apply, Action::Acknowledge, Action::AcceptUnverified, Action::Override, Action::ContinuePastFailure, Action::Rollback, Action::ResumeKeep,
+            Action::Stop, Action::Candidates, Action::PickImage, Action::Pins, Action::Edit, Action::Plan, Action::Revert, Action::ToPin, Action::AcceptDrift,
+            Action::MakePermanent, Action::Redeploy, Action::ScaleUp, Action::ScaleDown, Action::SetReplicas, Action::NodeActions,
         ]),
         ("OPTIONS", &[
-            A::Canary, A::PullFirst, A::WholeDeploy, A::AllAtOnce, A::StepMode, A::Via, A::StopFirst, A::StartFirst,
-            A::Newest, A::Credentials, A::MoveUnitDown, A::MoveUnitUp, A::Reason,
+            Action::Canary, Action::PullFirst, Action::WholeDeploy, Action::AllAtOnce, Action::StepMode, Action::Via, Action::StopFirst, Action::StartFirst,
+            Action::Newest, Action::Credentials, Action::MoveUnitDown, Action::MoveUnitUp, Action::Reason,
         ]),
-        ("TEXT", &[A::Complete, A::SelectTag, A::LeaveEditor, A::Undo, A::Redo, A::DeleteWordBack, A::DeleteLine]),
+        ("TEXT", &[Action::Complete, Action::SelectTag, Action::LeaveEditor, Action::Undo, Action::Redo, Action::DeleteWordBack, Action::DeleteLine]),
         ("LOOK", &[
-            A::Open, A::Details, A::Logs, A::Why, A::History, A::Timeline, A::Outdated, A::Inspect, A::Files, A::Values,
-            A::AskDatabase, A::EarlierTask, A::LaterTask, A::Follow, A::Since, A::Wrap,
+            Action::Open, Action::Details, Action::Logs, Action::Why, Action::History, Action::Timeline, Action::Outdated, Action::Inspect, Action::Files, Action::Values,
+            Action::AskDatabase, Action::EarlierTask, Action::LaterTask, Action::Follow, Action::Since, Action::Wrap,
         ]),
         ("FIND", &[
-            A::Search, A::NextMatch, A::PreviousMatch, A::Filter, A::NextTrouble, A::Mark, A::MarkAll, A::SortNext,
-            A::AllClusters, A::FlatList, A::ToggleFold,
+            Action::Search, Action::NextMatch, Action::PreviousMatch, Action::Filter, Action::NextTrouble, Action::Mark, Action::MarkAll, Action::SortNext,
+            Action::AllClusters, Action::FlatList, Action::ToggleFold,
         ]),
-        ("SHARE", &[A::Report, A::Copy, A::CopyFix, A::SavePlan, A::SaveLog]),
-        ("MOVE", &[A::NextPane, A::Left, A::Right, A::Top, A::Bottom, A::Back]),
-        ("CONSOLE", &[A::Palette, A::Login, A::ThemePicker, A::Quit]),
+        ("SHARE", &[Action::Report, Action::Copy, Action::CopyFix, Action::SavePlan, Action::SaveLog]),
+        ("MOVE", &[Action::NextPane, Action::Left, Action::Right, Action::Top, Action::Bottom, Action::Back]),
+        ("CONSOLE", &[Action::Palette, Action::Login, Action::ThemePicker, Action::Quit]),
     ]
 };
 

@@ -61,6 +61,8 @@ pub struct Model {
     pub mouse: MouseState,
     /// The notice shown above the footer, until the next key.
     pub notice: Option<Notice>,
+    /// The notice of the last copy to the clipboard.
+    pub(crate) copy_notice: Option<Notice>,
     /// The notices of this session, oldest first.
     pub messages: VecDeque<Notice>,
     /// The tour; only the demo has one.
@@ -115,6 +117,7 @@ impl Model {
             mouse: MouseState { is_on: config.settings.mouse, ..MouseState::default() },
             config,
             notice: None,
+            copy_notice: None,
             messages: VecDeque::new(),
             tour: None,
             focus: Focus { screen: KeyContext::Fleet, dialog: None },
@@ -231,10 +234,8 @@ pub fn ago(model: &Model, at: Time) -> String {
 
 /// Formats the age of a time in words: `just now`, `12m ago`.
 pub(crate) fn ago_in_words(model: &Model, at: Time) -> String {
-    match ago(model, at) {
-        now if now == "now" => "just now".to_owned(),
-        age => format!("{age} ago"),
-    }
+    let since = model.now.since(at);
+    if since.as_secs() < 60 { "just now".to_owned() } else { format!("{} ago", age(since)) }
 }
 
 /// The mouse as the console uses it.

@@ -114,7 +114,7 @@ pub(crate) fn put_error(pen: &mut LineBuilder<'_>, task: &Task, role: StyleRole)
         }
     } else {
         // The engine writes `task: non-zero exit (1)`.
-        let exit = task.exit_code.filter(|_| task.error.starts_with("task: non-zero exit"));
+        let exit = if task.exited_with_error() { task.exit_code } else { None };
         let text = exit.map_or_else(|| short_error(&task.error, &task.image), |code| format!("exit {code}"));
         pen.put(role, &text);
     }

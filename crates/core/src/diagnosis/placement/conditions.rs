@@ -32,7 +32,8 @@ impl fmt::Display for PlacementCondition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Available => f.write_str("active"),
-            Self::Resource(kind, amount) => f.write_str(&kind.describe(*amount).replace(" of ", " ")),
+            Self::Resource(kind @ ResourceKind::Memory, amount) => write!(f, "{} memory", kind.quantity(*amount)),
+            Self::Resource(kind, amount) => f.write_str(&kind.describe(*amount)),
             Self::Plugin((kind, name)) => write!(f, "{} plugin {name}", kind.to_lowercase()),
             Self::Constraint(text) => {
                 let short = text.strip_prefix("node.labels.").or_else(|| text.strip_prefix("node."));

@@ -35,14 +35,13 @@ pub enum LookupError {
     WebPage(String),
     /// A reference that is the id of an image; no registry was asked.
     ImageId,
+    /// The engine was not allowed to make the look-up, so nothing is known about the registry.
+    Filtered,
+    /// A manifest of schema 1, with its media type. Docker Engine 26 and newer do not pull those.
+    OldFormat(String),
     Other(String),
 }
 
-/// The cause of a look-up that a filter before the engine refused.
-const FILTERED: &str = "a proxy before the engine refuses look-ups (GET /distribution)";
-
-/// The beginning of the cause for a manifest of schema 1.
-const OLD_FORMAT: &str = "it has the image in an old format only";
 const ID: &str = "the id of an image is in no registry";
 
 /// The words for an HTTP status: a clause that follows the registry's name, and the next step for the operator.
@@ -100,19 +99,12 @@ impl LookupError {
             && !matches!(self, Self::Status { code: 501 | 505 | 511, .. })
     }
 
-    /// Returns the failure of a look-up that the engine was not allowed to make.
-    pub fn filtered() -> Self {
-        Self::Other(FILTERED.to_owned())
-    }
+    /// The words for a host that answers a TLS handshake in plain HTTP.
+    pub const PLAIN_HTTP: &str = "it speaks plain http";
 
-    /// Returns the failure for a manifest of schema 1, by its media type. Docker Engine 26 and newer do not pull those.
-    pub fn old_format(kind: &str) -> Self {
-        Self::Other(format!("{OLD_FORMAT} ({kind})"))
-    }
-
-    /// Returns whether the engine was not allowed to make the look-up: nothing is known about the registry then.
-    pub fn is_filtered(&self) -> bool {
-        matches!(self, Self::Other(cause) if cause == FILTERED)
+    /// The cause may have been joined with the engine's, so only its words tell.
+    pub fn is_plain_http(&self) -> bool {
+        matches!(self, Self::Unreachable(cause) if cause.contains(Self::PLAIN_HTTP))
     }
 
     /// Returns whether another login may help: the registry requires one, refuses the one in use, or denies access.
@@ -130,6 +122,8 @@ impl LookupError {
         Cow::Borrowed(match self {
             Self::NotFound => "not found",
             Self::ImageId => ID,
+            Self::Filtered => "a proxy before the engine refuses look-ups (GET /distribution)",
+            Self::OldFormat(kind) => return Cow::Owned(format!("it has the image in an old format only ({kind})")),
             Self::Denied => "access denied",
             Self::NoCredentials => "login required",
             Self::RateLimited => "too many requests for now",
@@ -152,7 +146,7 @@ impl LookupError {
             Self::Unreachable(_) => "the registry cannot be reached",
             Self::Status { code, .. } => return Cow::Owned(format!("the registry {}", words(*code).0)),
             Self::WebPage(_) => "a web page answers instead of the registry",
-            Self::Other(_) => "the registry's answer cannot be used",
+            Self::Filtered | Self::OldFormat(_) | Self::Other(_) => "the registry's answer cannot be used",
         })
     }
 
@@ -168,7 +162,7 @@ impl LookupError {
             Self::Unreachable(cause) => format!("{host} cannot be reached: {cause}"),
             Self::Status { code, reason } => with_reason(&format!("{host} {}", words(*code).0), *code, reason),
             Self::WebPage(kind) => format!("{host} {}", web_page(kind)),
-            Self::Other(cause) => format!("{host}: {cause}"),
+            Self::Filtered | Self::OldFormat(_) | Self::Other(_) => format!("{host}: {}", self.text()),
         }
     }
 
@@ -186,9 +180,7 @@ impl LookupError {
                 )
             }
             Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),
-            Self::Other(cause) if cause.starts_with(OLD_FORMAT) => {
-                "build and push it again with a current version of Docker".to_owned()
-            }
+            Self::OldFormat(_) => "build and push it again with a current version of Docker".to_owned(),
             Self::Credentials { hint, .. } => hint.clone(),
             Self::Unreachable(_) => "check the registry's name, the network and its certificate; until it answers, \
                                      restarts and deploys may hang"
@@ -198,7 +190,7 @@ impl LookupError {
             Self::WebPage(_) => {
                 format!("open {host}/v2/ in a browser to see the page, then sign in or correct the address")
             }
-            Self::Other(_) => {
+            Self::Filtered | Self::Other(_) => {
                 format!(
                     "what answers at {host} is not a registry, or not for this image: check its address and any proxy"
                 )

@@ -72,8 +72,8 @@ impl<'a> Comparison<'a> {
         let of = |image: &ImageRef, about: Option<&ImageInfo>| {
             // The tag of an image with a name of its own counts that image's releases.
             let named =
-                || product.named_version(image, about).filter(|_| is_named || Product::of_image(image).is_some());
-            about.and_then(|about| product.configured_version(about)).or_else(named)
+                if is_named || Product::of_image(image).is_some() { product.named_version(image, about) } else { None };
+            about.and_then(|about| product.configured_version(about)).or(named)
         };
         (of(&self.before, self.about_before()), of(self.case.image, self.case.image_info()))
     }
@@ -85,7 +85,7 @@ impl<'a> Comparison<'a> {
     }
 
     fn crossing(&self) -> Option<Crossing> {
-        let product = self.product().filter(|_| self.products_that_differ().is_none())?;
+        let (Some(product), None) = (self.product(), self.products_that_differ()) else { return None };
         let step = product.data_step.as_ref()?;
         let (old, new) = self.versions(product);
         let (old, new) = (step.series(&old?), step.series(&new?));
@@ -139,19 +139,16 @@ impl<'a> Comparison<'a> {
 
 /// Reports a change of version that changes the data. For an image that the service goes back to, it is at most a warning.
 pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let with_data = |comparison: &Comparison<'_>| comparison.may_hold_data();
-    let healthy = Comparison::with_last_healthy(case, service).filter(with_data);
-    let present = Comparison::with(case, service, service.image()).filter(with_data);
+    let healthy = Comparison::with_last_healthy(case, service).filter(Comparison::may_hold_data);
+    let present = Comparison::with(case, service, service.image()).filter(Comparison::may_hold_data);
     if (healthy.is_none() && present.is_none()) || !case.ran_in(service) {
         return of_new_image(&healthy?);
     }
     // A newer server that ran and failed afterwards has changed the data all the same.
-    let mut earlier = present.into_iter().chain(healthy);
-    earlier.find_map(|comparison| {
-        let crossing = comparison.crossing().filter(|_| comparison.has_run())?;
-        let said = if crossing.is_upgrade() { crossing.upgrade(&comparison) } else { crossing.downgrade(true) };
-        Some(FindingWithoutSubject { severity: Severity::Warning, ..said })
-    })
+    let comparison = present.into_iter().chain(healthy).find(|one| one.crossing().is_some() && one.has_run())?;
+    let crossing = comparison.crossing()?;
+    let found = if crossing.is_upgrade() { crossing.upgrade(&comparison) } else { crossing.downgrade(true) };
+    Some(FindingWithoutSubject { severity: Severity::Warning, ..found })
 }
 
 fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
@@ -167,16 +164,17 @@ fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
 /// Warns if the version that wrote a volume cannot be learned, and any other version would refuse the data.
 fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     let Comparison { case, service, before } = comparison;
-    let product = comparison.product().filter(|_| !service.storage.is_empty())?;
+    let product = comparison.product()?;
     let step = product.data_step.as_ref().filter(|step| step.upgrade == Upgrade::Migration)?;
     let (None, Some(new)) = comparison.versions(product) else { return None };
-    let is_lost = |digest| case.facts.image_info(&before.by_digest(digest)).failed().is_some();
-    before.digest.as_ref().is_none_or(is_lost).then(|| {
-        let (name, new) = (product.name, step.series(&new));
-        let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
-        let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
-        FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint)
-    })
+    let description = before.digest.as_ref().map(|digest| case.facts.image_info(&before.by_digest(digest)));
+    if service.storage.is_empty() || description.is_some_and(|fact| fact.failed().is_none()) {
+        return None;
+    }
+    let (name, new) = (product.name, step.series(&new));
+    let message = format!("this is {name} {new}; the version that {} ran here is not known", before.short(false));
+    let hint = format!("ask the server for its version: if it is not {new}, {}", step.advice);
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 
 impl Crossing {

@@ -8,10 +8,12 @@ use crate::text::sanitize::quoted;
 
 /// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
 pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Vec<Finding> {
-    let Some(data) = shared_database(service, TaskPair::OldAndNew).filter(|_| !service.mode.is_job()) else {
+    let Some(data) = shared_database(service, TaskPair::OldAndNew) else { return Vec::new() };
+    if service.mode.is_job() {
         return Vec::new();
-    };
-    let found = [order(service, &data, starts_first), slow_stop(service, &data, world).filter(|_| !starts_first)];
+    }
+    let found =
+        [order(service, &data, starts_first), if starts_first { None } else { slow_stop(service, &data, world) }];
     found.into_iter().flatten().map(|finding| finding.about(&[service], world)).collect()
 }
 
@@ -37,21 +39,16 @@ fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWith
 }
 
 fn order(service: &Service, data: &str, starts_first: bool) -> Option<FindingWithoutSubject> {
-    let policy = &service.policy;
-    let (severity, message, hint) = if starts_first {
-        (
-            Severity::Error,
-            format!("{data}, and its update order is start-first: two servers would run on one data directory"),
-            "`U` (`--stop-first`) makes this plan stop the old server first".to_owned(),
-        )
-    } else if policy.rollback.start_first && policy.on_failure == FailureAction::Rollback {
-        (
-            Severity::Warning,
-            format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it"),
-            format!("first run `docker service update --rollback-order stop-first {}`", quoted(&service.name)),
-        )
-    } else {
+    if starts_first {
+        let message =
+            format!("{data}, and its update order is start-first: two servers would run on one data directory");
+        let hint = "`U` (`--stop-first`) makes this plan stop the old server first";
+        return Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseStartFirst, message, hint));
+    }
+    if !service.policy.rollback.start_first || service.policy.on_failure != FailureAction::Rollback {
         return None;
-    };
-    Some(FindingWithoutSubject::new(severity, Code::DatabaseStartFirst, message, hint))
+    }
+    let message = format!("{data}, and if the update fails, Docker rolls back start-first: two servers may run on it");
+    let hint = format!("first run `docker service update --rollback-order stop-first {}`", quoted(&service.name));
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::DatabaseStartFirst, message, hint))
 }

@@ -16,15 +16,15 @@ const NAMES: usize = 3;
 pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     case.each(|service| {
-        let is_rolled_back = || {
-            case.by != ImageCheckReason::Back
-                && !texts.iter().any(|text| same(text, service.image()))
-                && texts.iter().any(|text| was_rolled_back(case.world, case.group, service, text))
-        };
         let what = if has_failed(case, &texts, service) {
             "failed here before"
+        } else if case.by != ImageCheckReason::Back
+            && !texts.iter().any(|text| same(text, service.image()))
+            && texts.iter().any(|text| was_rolled_back(case.world, case.group, service, text))
+        {
+            "was rolled back here"
         } else {
-            is_rolled_back().then_some("was rolled back here")?
+            return None;
         };
         let message = format!("{} {what}", case.image.short(false));
         let hint = "find the reason first, in the history (`h`) and the logs (`l`)";

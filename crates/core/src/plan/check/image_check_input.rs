@@ -24,13 +24,9 @@ pub enum ImageCheckReason<'a> {
 /// One image and the services of a group that would run it.
 pub struct ImageCheckInput<'a> {
     pub group: &'a GroupKey,
-    /// The services that would run the image.
     pub services: Vec<&'a Service>,
-    /// The last known state of the swarm.
     pub world: &'a World,
-    /// Cached registry answers about images.
     pub facts: &'a Facts,
-    /// The image under check.
     pub image: &'a ImageRef,
     pub by: ImageCheckReason<'a>,
 }
@@ -46,7 +42,6 @@ impl<'a> ImageCheckInput<'a> {
         self.facts.image(&self.image.text).known()
     }
 
-    /// Returns the description of the image, if known.
     pub fn image_info(&self) -> Option<&'a ImageInfo> {
         let digest = self.image.digest.as_ref().or(self.fact().map(|fact| &fact.digest))?;
         self.facts.image_info(&self.image.by_digest(digest)).known().map(AsRef::as_ref)
@@ -85,7 +80,6 @@ pub struct FindingWithoutSubject {
     /// The severity of the resulting finding; an error blocks the service's step.
     pub severity: Severity,
     pub code: Code,
-    /// The problem, as a message without the subject.
     pub message: String,
     /// The next step for the operator; may be empty.
     pub hint: String,

@@ -1,6 +1,6 @@
 //! Checks of an image's contents: contract, command and base image.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::image::ImageRef;
 use crate::image::contract::{PlatformImage, violations};
@@ -8,7 +8,6 @@ use crate::image::registry::{BaseStatus, Fact, FactQuery, FactSource, Facts, Ima
 use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::Service;
-use crate::text::problem::Problem;
 
 /// The annotation that holds an image's title (OCI image-spec, annotations).
 const TITLE: &str = "org.opencontainers.image.title";
@@ -55,30 +54,32 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
 /// need the layers and are left to `pinnace inspect`.
 fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
     let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
-    let mut found: Vec<Finding> = Vec::new();
-    let names: BTreeSet<String> =
-        case.services.iter().filter_map(|service| doc.rules_for(case.group, service).contract).collect();
-    for name in names {
-        let set = |service: &Service| doc.rules_for(case.group, service).contract.as_deref() == Some(&*name);
-        let said: Vec<FindingWithoutSubject> = match case.facts.contract(&name) {
-            Err(Problem { why, hint }) => {
-                vec![FindingWithoutSubject::new(Severity::Error, Code::ContractBroken, why, hint)]
-            }
-            Ok(contract) => about.map_or_else(
-                || unjudged(case, &name).into_iter().collect(),
-                |about| {
-                    let breaches =
-                        violations(&contract, case.image, &[PlatformImage { about, files: None }]).into_iter();
-                    let said = breaches.map(|breach| {
-                        let message = format!("contract {name}: {}", breach.message);
-                        FindingWithoutSubject::new(Severity::Error, Code::ContractBroken, message, breach.hint)
-                    });
-                    said.collect()
-                },
-            ),
+    let mut by_contract: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
+    for service in &case.services {
+        if let Some(name) = doc.rules_for(case.group, service).contract {
+            by_contract.entry(name).or_default().push(service);
+        }
+    }
+    let mut found = Vec::new();
+    for (name, services) in by_contract {
+        let mut report = |severity, message: String, hint: &str| {
+            let finding = FindingWithoutSubject::new(severity, Code::ContractBroken, message, hint);
+            found.push(finding.about(&services, case.world));
         };
-        for said in said {
-            found.extend(case.each(|service| set(service).then(|| said.clone())));
+        match (case.facts.contract(&name), about) {
+            (Err(problem), _) => report(Severity::Error, problem.why, &problem.hint),
+            (Ok(contract), Some(about)) => {
+                for breach in violations(&contract, case.image, &[PlatformImage { about, files: None }]) {
+                    report(Severity::Error, format!("contract {name}: {}", breach.message), &breach.hint);
+                }
+            }
+            // An operator who sets a contract must learn that it was skipped.
+            (Ok(_), None) if why_undescribed(case).is_some() => {
+                let message = format!("could not check contract {name}: the registry does not describe the image");
+                let hint = "log in, make the registry reachable from here, or remove `contract`";
+                report(Severity::Warning, message, hint);
+            }
+            (Ok(_), None) => {}
         }
     }
     found
@@ -92,16 +93,6 @@ fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
     }
     let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
     Some(why.sentence(&case.image.host, "description of it"))
-}
-
-/// Warns that a contract was not checked: the image exists, but the registry does not describe it. An
-/// operator who sets a contract must learn that it was skipped.
-fn unjudged(case: &ImageCheckInput<'_>, name: &str) -> Option<FindingWithoutSubject> {
-    why_undescribed(case).map(|_| {
-        let message = format!("could not check contract {name}: the registry does not describe the image");
-        let hint = "log in, make the registry reachable from here, or remove `contract`";
-        FindingWithoutSubject::new(Severity::Warning, Code::ContractBroken, message, hint)
-    })
 }
 
 /// Returns the base image that the pin document names for a service; it is used for images that name none.

@@ -29,7 +29,7 @@ pub(super) struct PinnedImage<'a> {
 }
 
 /// Groups the members of a group by pin and effective image. Services without a pin, now and before, are left out.
-pub(super) fn wishes<'a>(
+pub(super) fn pinned_images<'a>(
     group: &GroupKey,
     doc: &PinDoc,
     before: &PinDoc,
@@ -82,11 +82,8 @@ impl PinnedImage<'_> {
         match (&self.effective.origin, &self.effective.problem) {
             (ImageOrigin::Manifest(_), Some(problem)) => {
                 let hint = "set a version that it has (`postgres_version`, `spock_version`), or name an image";
-                found.push(
-                    Finding::new(Severity::Error, Code::VersionUnknown, subject, problem.clone())
-                        .hint(hint)
-                        .on(names()),
-                );
+                let finding = Finding::new(Severity::Error, Code::VersionUnknown, subject, problem);
+                found.push(finding.hint(hint).on(names()));
             }
             (ImageOrigin::FallBack | ImageOrigin::Runs, _) => found.extend(self.falls_back(subject)),
             _ => {}

@@ -15,11 +15,12 @@ use crate::swarm::Service;
 /// swarm without a registry may not reach it at all.
 fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
     use LookupError::{Denied, ImageId, NoCredentials, NotFound, Unreachable};
-    let why = facts.image(&image.text).failed().filter(|_| image.digest.is_none());
-    why.filter(|why| {
-        matches!(why, NotFound | ImageId | Unreachable(_))
-            || (matches!(why, Denied | NoCredentials) && image.host == "docker.io")
-    })
+    match facts.image(&image.text).failed()? {
+        _ if image.digest.is_some() => None,
+        why @ (NotFound | ImageId | Unreachable(_)) => Some(why),
+        why @ (Denied | NoCredentials) if image.host == "docker.io" => Some(why),
+        _ => None,
+    }
 }
 
 /// Returns the queries that show whether an image is local, including those that are answered.
@@ -33,7 +34,8 @@ pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<Fact
 
 /// Returns the warning about a local image; `None` for any other.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let (why, world) = (absence(case.image, case.facts)?, case.world);
+    let why = absence(case.image, case.facts)?;
+    let world = case.world;
     let is_here = case.facts.exists(&FactQuery::Local(case.image.text.clone())).known().copied();
     let runs_local = || {
         let Ok(present) = ImageRef::parse(service.image()) else { return false };
@@ -56,24 +58,21 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
         Some(false) => format!("; {} does not have it", world.engine.host),
         None => String::new(),
     };
-    is_local.then(|| {
-        let cause = why.sentence(&case.image.host, "such image");
-        let nodes = nodes_by_text(world, case.group, service, &case.image.text);
-        let others: Vec<String> = nodes
-            .iter()
-            .filter(|node| is_here.is_none() || node.node != world.engine.host)
-            .map(|node| node.node.clone())
-            .collect();
-        let elsewhere = match others.as_slice() {
-            _ if nodes.iter().any(|node| node.ran) => format!("; {}", where_it_ran(case, service)),
-            [] => String::new(),
-            others => format!("; it is not known to be on {}", crate::text::name_list::join_names(others, 4)),
-        };
-        let message = format!("{} is taken for a local image ({cause}){here}{elsewhere}", case.image.text);
-        let hint =
-            "press `!` (`--unverified`) to go on without a registry: a node that lacks the image cannot start it";
-        FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
-    })
+    if !is_local {
+        return None;
+    }
+    let cause = why.sentence(&case.image.host, "such image");
+    let nodes = nodes_by_text(world, case.group, service, &case.image.text);
+    let mut others: Vec<String> = nodes.iter().map(|node| node.node.clone()).collect();
+    others.retain(|node| is_here.is_none() || *node != world.engine.host);
+    let elsewhere = match others.as_slice() {
+        _ if nodes.iter().any(|node| node.ran) => format!("; {}", where_it_ran(case, service)),
+        [] => String::new(),
+        others => format!("; it is not known to be on {}", crate::text::name_list::join_names(others, 4)),
+    };
+    let message = format!("{} is taken for a local image ({cause}){here}{elsewhere}", case.image.text);
+    let hint = "press `!` (`--unverified`) to go on without a registry: a node that lacks the image cannot start it";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 
 /// Says on which of a service's nodes the image is known to have been.

@@ -5,18 +5,14 @@ use crate::image::ImageRef;
 use crate::image::registry::LookupError;
 use crate::plan::finding::{Code, Severity};
 
-/// The description of a failed look-up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LookupDiagnosis {
-    /// The finding code for this kind of failure.
     pub code: Code,
     /// The cause in one sentence, such as `ghcr.io refuses the credentials used here`.
     pub cause: String,
-    /// The next step for the operator.
     pub hint: String,
 }
 
-/// Describes a failed look-up of an image.
 pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
     let host = &image.host;
     let cause = why.sentence(host, &format!("`{}` of `{}`", image.wanted(), image.path));

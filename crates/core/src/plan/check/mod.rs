@@ -29,7 +29,7 @@ use image_check_input::{ImageCheckInput, ImageCheckReason};
 pub use lookup_diagnosis::{LookupDiagnosis, failure, refusal};
 pub(crate) use room::{ReplacementOrder, listed};
 
-use images_by_pin::{PinnedImage, wishes};
+use images_by_pin::pinned_images;
 
 use crate::history::in_force;
 use crate::image::ImageRef;
@@ -61,19 +61,15 @@ pub struct SpannedFinding {
 pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<SpannedFinding> {
     let before = in_force(group, world);
     let mut found = pin_text::check(group, doc, &before, world);
-    for wish in wishes(group, doc, &before, world, facts) {
-        let (place, findings) = (wish.place(doc), wish.findings(group, doc, world, facts));
-        // A malformed reference is marked from the byte of its mistake; the 1 skips the opening quote.
-        let place_of = |finding: &Finding| match &wish.mistake {
-            Some((at, _)) if finding.is(Code::ReferenceSyntax) => (place.start + 1 + at).min(place.end)..place.end,
-            _ => place.clone(),
-        };
-        let placed = findings.into_iter().map(|finding| SpannedFinding {
-            key: wish.key.clone(),
-            at: place_of(&finding),
-            finding,
-        });
-        found.extend(placed);
+    for pinned in pinned_images(group, doc, &before, world, facts) {
+        for finding in pinned.findings(group, doc, world, facts) {
+            let mut at = pinned.place(doc);
+            if let Some((mistake, _)) = pinned.mistake {
+                // A malformed reference is marked from the byte of its mistake; the 1 skips the opening quote.
+                at.start = (at.start + 1 + mistake).min(at.end);
+            }
+            found.push(SpannedFinding { key: pinned.key.clone(), at, finding });
+        }
     }
     found.sort_by_key(|placed| (placed.at.start, placed.finding.severity));
     found
@@ -82,7 +78,9 @@ pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) ->
 /// Returns the findings about one image for the services that would run it.
 pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     // A rollback restores exactly the reference that ran, also one without a tag.
-    if let Some(finding) = tags::no_tag(case).filter(|_| case.by != ImageCheckReason::Back) {
+    if case.by != ImageCheckReason::Back
+        && let Some(finding) = tags::no_tag(case)
+    {
         return vec![finding];
     }
     let mut found = registry::check(case);
@@ -109,29 +107,29 @@ pub fn blocks(image: &ImageRef, fact: &Fact<crate::image::registry::ResolvedImag
 pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
     let before = in_force(group, world);
     let mut wants = BTreeSet::new();
-    let wishes = wishes(group, doc, &before, world, facts);
-    let of_versions =
-        |wish: &PinnedImage<'_>| wish.effective.asking || wish.services.iter().any(|service| is_postgres(service));
-    if wishes.iter().any(of_versions) || doc.pins.values().any(|text| text == MANIFEST) {
+    let images = pinned_images(group, doc, &before, world, facts);
+    let has_versions =
+        images.iter().any(|pinned| pinned.effective.asking || pinned.services.iter().copied().any(is_postgres));
+    if has_versions || doc.pins.values().any(|text| text == MANIFEST) {
         wants.insert(FactQuery::Versions);
     }
-    for wish in wishes.iter().filter(|wish| wish.effective.origin != ImageOrigin::Runs) {
-        if let Some(image) = &wish.image {
+    for pinned in images.iter().filter(|pinned| pinned.effective.origin != ImageOrigin::Runs) {
+        if let Some(image) = &pinned.image {
             let by = ImageCheckReason::Pin(doc);
-            let case = ImageCheckInput { group, services: wish.services.clone(), world, facts, image, by };
-            for service in &wish.services {
+            let case = ImageCheckInput { group, services: pinned.services.clone(), world, facts, image, by };
+            for service in &pinned.services {
                 wants.extend(local_images::queries(&case, service));
                 wants.extend(versions::queries(&case, service));
                 wants.extend(data_step::queries_beyond_tags(&case, service));
             }
-            let named: BTreeSet<_> = wish.services.iter().map(|service| doc.rules_for(group, service).base).collect();
+            let named: BTreeSet<_> = pinned.services.iter().map(|service| doc.rules_for(group, service).base).collect();
             for named in named {
                 wants.extend(image_wants(image, named.as_deref(), facts));
             }
         }
     }
     wants.retain(|want| !is_answered(want, facts));
-    if !wishes.is_empty() {
+    if !images.is_empty() {
         wants.extend(records(group, world));
     }
     wants
@@ -155,10 +153,10 @@ pub fn images<'a>(
     facts: &Facts,
 ) -> BTreeMap<String, Vec<&'a Service>> {
     let mut found: BTreeMap<String, Vec<&Service>> = BTreeMap::new();
-    let wishes = wishes(group, doc, &in_force(group, world), world, facts);
-    for wish in wishes.into_iter().filter(|wish| wish.effective.origin != ImageOrigin::Runs) {
-        if let Some(image) = wish.image {
-            found.entry(image.text).or_default().extend(wish.services);
+    let images = pinned_images(group, doc, &in_force(group, world), world, facts);
+    for pinned in images.into_iter().filter(|pinned| pinned.effective.origin != ImageOrigin::Runs) {
+        if let Some(image) = pinned.image {
+            found.entry(image.text).or_default().extend(pinned.services);
         }
     }
     found

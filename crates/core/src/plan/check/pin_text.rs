@@ -15,10 +15,10 @@ const LINES: usize = 3;
 
 /// Checks the text of a document. `before` is the document in force: its own flaws block no edit of other pins.
 pub(super) fn check(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) -> Vec<SpannedFinding> {
-    [slips(doc, before), strangers(group, doc, world), pinned_twice(group, doc, before, world)].concat()
+    [mistakes(doc, before), unknown_names(group, doc, world), pinned_twice(group, doc, before, world)].concat()
 }
 
-fn slips(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
+fn mistakes(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     let unknown = before.slips.iter().filter(|slip| slip.code == Code::PinUnknown);
     let in_force: BTreeSet<&str> = unknown.map(|slip| slip.message.as_str()).collect();
     // Equal mistakes become one finding in a plan, so they share a subject that stays short.
@@ -64,34 +64,29 @@ fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) 
 
 /// Reports pins for db nodes or services that the group does not have, and a group pin in a stack, whose
 /// services must be pinned by name.
-fn strangers(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFinding> {
+fn unknown_names(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     let mut found = Vec::new();
     let names = std::cell::LazyCell::new(|| members(group, world));
     let known: BTreeSet<PinScope> = world.members(group).flat_map(|service| pins::keys_of(group, service)).collect();
     let sections = doc.headers.iter().chain(doc.place.iter().filter(|(key, _)| **key == PinScope::Group));
     for (key, at) in sections {
-        let subject = key.to_string();
-        if *key == PinScope::Group && group.kind == GroupKind::Stack && doc.pins.contains_key(key) {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::PinUnknown,
-                subject,
-                "the services of a stack need separate pins: one image for all of them is a mistake",
-            )
-            .hint(format!("pin them by name: {}", first_names(&names)));
-            found.push(SpannedFinding { key: Some(key.clone()), at: at.clone(), finding });
-        } else if *key != PinScope::Group && !known.contains(key) {
-            let (what, name) = match key {
-                PinScope::Service(name) => ("service", name),
-                PinScope::Member(name) => ("db node", name),
-                PinScope::Group => continue,
-            };
-            let pinned = doc.pins.contains_key(key);
-            let severity = if pinned { Severity::Error } else { Severity::Info };
-            let finding = Finding::new(severity, Code::PinUnknown, subject, format!("{group} has no {what} `{name}`"))
-                .hint(other_section(key, &known).unwrap_or_else(|| format!("choose one of: {}", first_names(&names))));
-            found.push(SpannedFinding { key: Some(key.clone()), at: at.clone(), finding });
-        }
+        let is_pinned = doc.pins.contains_key(key);
+        let (message, hint) = match key {
+            PinScope::Group if group.kind == GroupKind::Stack && is_pinned => (
+                "the services of a stack need separate pins: one image for all of them is a mistake".to_owned(),
+                format!("pin them by name: {}", first_names(&names)),
+            ),
+            PinScope::Service(name) | PinScope::Member(name) if !known.contains(key) => {
+                let what = if matches!(key, PinScope::Service(_)) { "service" } else { "db node" };
+                let hint =
+                    other_section(key, &known).unwrap_or_else(|| format!("choose one of: {}", first_names(&names)));
+                (format!("{group} has no {what} `{name}`"), hint)
+            }
+            _ => continue,
+        };
+        let severity = if is_pinned { Severity::Error } else { Severity::Info };
+        let finding = Finding::new(severity, Code::PinUnknown, key.to_string(), message).hint(hint);
+        found.push(SpannedFinding { key: Some(key.clone()), at: at.clone(), finding });
     }
     found
 }

@@ -188,12 +188,8 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     } else {
         return None;
     };
-    Some(FindingWithoutSubject::new(
-        Severity::Warning,
-        Code::WillRunAgain,
-        message,
-        "leave it out if running it twice does harm",
-    ))
+    let hint = "leave it out if running it twice does harm";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::WillRunAgain, message, hint))
 }
 
 /// Reports tasks that end with exit code 0 before the change too: the new ones may do the same, and would fail it.

@@ -7,7 +7,7 @@ use super::lookup_diagnosis::failure;
 use super::planned_update::unplaceable;
 use super::rollback_without_registry;
 use crate::image::Platform;
-use crate::image::registry::{Fact, FactSource};
+use crate::image::registry::{Fact, FactSource, LookupError};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::{Node, NodeNames, Service, ServiceMode, admits, with_image};
 
@@ -20,10 +20,10 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         }
         Fact::Failed { why, .. } => {
             let said = failure(case.image, why, case.ran_here());
-            let local = |service: &Service| {
-                super::local_images::assess(case, service).filter(|_| said.severity == Severity::Error)
-            };
-            case.each(|service| local(service).or_else(|| Some(said.clone())))
+            case.each(|service| match super::local_images::assess(case, service) {
+                Some(local) if said.severity == Severity::Error => Some(local),
+                _ => Some(said.clone()),
+            })
         }
         Fact::Known { value, .. } => {
             value.platforms.as_deref().map_or_else(|| vec![unknown(case)], |known| platform_findings(case, known))
@@ -48,7 +48,7 @@ fn disagreement(case: &ImageCheckInput<'_>) -> Option<Finding> {
             format!("{host} has @{} here, but the engine sees @{}", ours.digest.short(), theirs.digest.short()),
             "a mirror or a proxy may serve an old copy: check Registry Mirrors in `docker info`".to_owned(),
         ),
-        Fact::Failed { why, .. } if why.is_filtered() => return None,
+        Fact::Failed { why: LookupError::Filtered, .. } => return None,
         Fact::Failed { why, .. } if why.concerns_login() => (
             format!("{host} accepts the credentials from here, but not the same ones from the engine"),
             "nodes that do not have it cached may not get it: try `docker pull` on a node".to_owned(),
@@ -73,9 +73,9 @@ fn unknown(case: &ImageCheckInput<'_>) -> Finding {
 fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<Finding> {
     let Some(first) = case.services.first() else { return Vec::new() };
     let target = with_image(&first.places, &case.image.text, Some(platforms));
-    let made_for = || platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    let mut errors: (BTreeSet<String>, Vec<String>) = Default::default();
-    let (mut infos, mut strays): (BTreeSet<String>, BTreeSet<String>) = Default::default();
+    let made_for = platforms.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    let mut blocked = Vec::new();
+    let [mut errors, mut infos, mut strays]: [BTreeSet<String>; 3] = Default::default();
     let mut stray_architectures: BTreeSet<&str> = BTreeSet::new();
     let names = NodeNames::new(case.world.nodes.values());
     for service in &case.services {
@@ -97,8 +97,8 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
             && case.by != ImageCheckReason::Back
             && misfit.iter().any(|node| admits(&service.places, node));
         if fit.is_empty() || needs_all {
-            errors.0.extend(misfit.iter().map(named));
-            errors.1.push(service.name.clone());
+            errors.extend(misfit.iter().map(named));
+            blocked.push(service.name.clone());
         } else {
             let (stray, kept): (Vec<&Node>, Vec<&Node>) = misfit.into_iter().partition(|node| admits(&target, node));
             strays.extend(stray.iter().map(named));
@@ -109,15 +109,14 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
     let list = |hosts: &BTreeSet<String>| hosts.iter().cloned().collect::<Vec<_>>().join(", ");
     let text = &case.image.text;
     let mut found = Vec::new();
-    if !errors.0.is_empty() {
-        let message = format!("image \"{text}\" is built for {}, not for {}", made_for(), list(&errors.0));
+    if !errors.is_empty() {
+        let message = format!("image \"{text}\" is built for {made_for}, not for {}", list(&errors));
         let hint = "push the missing platform, or choose a tag that has it";
-        found.push(case.all(Severity::Error, Code::PlatformMissing, message).hint(hint).on(errors.1));
+        found.push(case.all(Severity::Error, Code::PlatformMissing, message).hint(hint).on(blocked));
     }
     if !strays.is_empty() {
         let message = format!(
-            "image \"{text}\" is built for {}, but the engine may place its tasks on {} too, where they fail",
-            made_for(),
+            "image \"{text}\" is built for {made_for}, but the engine may place its tasks on {} too, where they fail",
             list(&strays)
         );
         let add = stray_architectures.iter().map(|own| format!("--constraint-add node.platform.arch!={own}"));
@@ -126,8 +125,7 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
         found.push(case.all(Severity::Warning, Code::PlatformMissing, message).hint(hint));
     }
     if !infos.is_empty() {
-        let message =
-            format!("image \"{text}\" is built for {}: its tasks will not run on {}", made_for(), list(&infos));
+        let message = format!("image \"{text}\" is built for {made_for}: its tasks will not run on {}", list(&infos));
         let hint = "nothing to do if the other nodes are enough for it";
         found.push(case.all(Severity::Info, Code::PlatformMissing, message).hint(hint).on([]));
     }
@@ -145,11 +143,12 @@ fn newer_arm(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWit
     let nodes = case.world.candidates(service).into_iter().filter(|node| node.platform.architecture == "arm");
     let older = nodes.filter(|node| version(&node.offer.architecture).is_some_and(|own| own < least));
     let names: Vec<_> = older.map(|node| format!("{} ({})", node.hostname, node.offer.architecture)).collect();
-    (!names.is_empty()).then(|| {
-        let message = format!("{} is built for arm/v{least}: it may not run on {}", case.image.text, names.join(", "));
-        let hint = "choose an image that is also built for the older variant";
-        FindingWithoutSubject::new(Severity::Warning, Code::PlatformMissing, message, hint)
-    })
+    if names.is_empty() {
+        return None;
+    }
+    let message = format!("{} is built for arm/v{least}: it may not run on {}", case.image.text, names.join(", "));
+    let hint = "choose an image that is also built for the older variant";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::PlatformMissing, message, hint))
 }
 
 #[cfg(test)]

@@ -13,13 +13,9 @@ use crate::text::sanitize::quoted;
 /// The engine removes nothing that a present spec names, and checks each spec that is posted. Only a rollback brings in a spec
 /// unchecked, and it stays the service's last rollout while no update is accepted. So no other service costs a call.
 fn in_doubt(service: &Service) -> impl Iterator<Item = (&SecretReference, FactQuery)> {
-    let rollback = service.update.as_ref().filter(|_| service.rollback().is_some());
-    rollback.into_iter().flat_map(|rollback| {
-        service.names.references.iter().map(|reference| {
-            let query = FactQuery::Secret { kind: reference.kind, id: reference.id.clone(), since: rollback.started };
-            (reference, query)
-        })
-    })
+    let since = service.update.as_ref().and_then(|update| update.started);
+    let references = if service.rollback().is_some() { &service.names.references[..] } else { &[] };
+    references.iter().map(move |one| (one, FactQuery::Secret { kind: one.kind, id: one.id.clone(), since }))
 }
 
 /// Returns the queries that must be answered for [`check`].

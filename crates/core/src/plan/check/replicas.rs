@@ -24,9 +24,7 @@ const PLACED: u64 = 1000;
 pub(crate) struct PlannedReplicas<'a> {
     /// The service as it is now.
     pub service: &'a Service,
-    /// The present number.
     pub from: u64,
-    /// The new number.
     pub to: u64,
 }
 
@@ -69,7 +67,10 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
 
 /// Returns an error if more than one task would write to the same database.
 pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
-    let holds = if to > 1 { shared_database(service, TaskPair::Replicas)? } else { return None };
+    if to <= 1 {
+        return None;
+    }
+    let holds = shared_database(service, TaskPair::Replicas)?;
     let message = format!("{holds}: two database servers on one data directory destroy it");
     let hint = "keep it at 1; for more servers add replicas that have their own data, as the database's tool does";
     Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))

@@ -29,35 +29,31 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
     for (text, services) in images {
         let Ok(image) = ImageRef::parse(text) else { continue };
         let case = ImageCheckInput { group, services, world, facts, image: &image, by: ImageCheckReason::Back };
-        let unpinned = |service: &Service| in_force.effective(group, service).is_none();
         if let Some(tag) = moved_tag(&image, facts) {
-            let case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
-            let moved =
-                |service: &Service| Some(tags::unless_data_changes(tags::tag_moved(&image, facts)?, &case, service));
-            found.extend(case.each(moved));
+            let mut case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
+            found.extend(case.each(|service| tags::tag_moved(&image, &case, service)));
             // A pin of this tag has the finding already.
-            let is_pin = |service: &Service| in_force.effective(group, service).is_some_and(|(_, pin)| pin == tag.text);
-            found.extend(case.each(|service| data_step::behind_moved_tag(&case, service).filter(|_| !is_pin(service))));
+            case.services.retain(|service| in_force.effective(group, service).is_none_or(|(_, pin)| pin != tag.text));
+            found.extend(case.each(|service| data_step::behind_moved_tag(&case, service)));
         }
         let up = |service: &Service| world.health(&service.id).is_some_and(|health| health.running > 0);
         found.extend(case.each(|service| tags::gone(&image, facts, up(service))));
         // There is no digest to pin, and nothing to pull, if the registry does not have the image.
-        let is_missing = facts.is_gone(&image.text);
-        found.extend(case.each(|_| by_tag(&image).filter(|_| !is_missing)));
+        if !facts.is_gone(&image.text) {
+            found.extend(case.each(|_| by_tag(&image)));
+        }
+        let mut unpinned = ImageCheckInput { services: case.services.clone(), ..case };
+        unpinned.services.retain(|service| in_force.effective(group, service).is_none());
         if let Some(about) = about_running(&image, facts) {
-            found.extend(case.each(|service| {
-                let base = in_force.rules_for(group, service).base;
-                unpinned(service).then(|| image_content::outdated(&image, about, base.as_deref(), facts)).flatten()
+            found.extend(unpinned.each(|service| {
+                image_content::outdated(&image, about, in_force.rules_for(group, service).base.as_deref(), facts)
             }));
         }
         found.extend(case.each(|service| drifted(group, in_force, service, world)));
         if let Some(manifest) = facts.versions().known() {
-            for nth in 0..2 {
-                found.extend(case.each(|service| {
-                    let newer = unpinned(service).then(|| versions::newer_than_runs(&image, service, manifest, facts));
-                    newer.and_then(|newer| newer.into_iter().nth(nth))
-                }));
-            }
+            unpinned.services.retain(|service| is_postgres(service));
+            found.extend(unpinned.each(|_| versions::newer_build_than_runs(manifest, &image)));
+            found.extend(unpinned.each(|service| versions::newer_version(manifest, &image, service, facts)));
         }
     }
     found.extend(world.members(group).filter_map(|service| removed_secrets::check(service, world, facts)));
@@ -67,23 +63,24 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
 
 /// Returns a warning for each image that a group runs and that could not be looked up.
 pub fn unchecked(group: &GroupKey, world: &World, facts: &Facts) -> Vec<Finding> {
-    let unchecked = |service: &Service| {
-        let image = ImageRef::parse(service.image()).ok()?;
-        let why = facts
-            .image(image.without_digest())
-            .failed()
-            .filter(|why| !matches!(why, LookupError::NotFound | LookupError::ImageId))?;
-        let message =
-            format!("{} was not checked: {}", image.without_digest(), why.sentence(&image.host, "such image"));
-        let finding = Finding::new(Severity::Warning, Code::NotChecked, crate::swarm::member_of(service), message);
-        Some(finding.hint(why.hint(&image.host)).on([service.name.clone()]))
-    };
-    world.members(group).filter(|service| runs(service)).filter_map(unchecked).collect()
+    let mut found = Vec::new();
+    for service in world.members(group).filter(|service| runs(service)) {
+        if let Ok(image) = ImageRef::parse(service.image())
+            && let Some(why) = facts.image(image.without_digest()).failed()
+            && !matches!(why, LookupError::NotFound | LookupError::ImageId)
+        {
+            let message =
+                format!("{} was not checked: {}", image.without_digest(), why.sentence(&image.host, "such image"));
+            let finding = Finding::new(Severity::Warning, Code::NotChecked, crate::swarm::member_of(service), message);
+            found.push(finding.hint(why.hint(&image.host)).on([service.name.clone()]));
+        }
+    }
+    found
 }
 
 /// Returns a running image without its digest, if its tag names another image now.
 fn moved_tag(running: &ImageRef, facts: &Facts) -> Option<ImageRef> {
-    tags::tag_moved(running, facts).and_then(|_| ImageRef::parse(running.without_digest()).ok())
+    tags::moved_to(running, facts).and_then(|_| ImageRef::parse(running.without_digest()).ok())
 }
 
 /// Returns the description of a running image, if known.
@@ -155,15 +152,12 @@ pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQ
 
 /// Reports an image that runs by its tag only, without a digest.
 pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
-    (image.digest.is_none() && !image.is_id()).then(|| {
-        let message = format!("{} has no digest; the next restart may pull another image", image.text);
-        FindingWithoutSubject::new(
-            Severity::Info,
-            Code::RunsByTag,
-            message,
-            "pin it with its digest, so that restarts use the same image",
-        )
-    })
+    if image.digest.is_some() || image.is_id() {
+        return None;
+    }
+    let message = format!("{} has no digest; the next restart may pull another image", image.text);
+    let hint = "pin it with its digest, so that restarts use the same image";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::RunsByTag, message, hint))
 }
 
 /// Reports drift: the service does not run the image of its pin in force.
@@ -182,8 +176,6 @@ fn manifest_old(facts: &Facts) -> Option<Finding> {
     let problem = manifest.problem.as_ref()?;
     let of = manifest.at.map(|at| format!(" ({at})")).unwrap_or_default();
     let message = format!("{problem}; using an older copy{of}");
-    Some(
-        Finding::new(Severity::Info, Code::ManifestOld, "the version manifest", message)
-            .hint("check its address under [manifest] in the configuration"),
-    )
+    let hint = "check its address under [manifest] in the configuration";
+    Some(Finding::new(Severity::Info, Code::ManifestOld, "the version manifest", message).hint(hint))
 }

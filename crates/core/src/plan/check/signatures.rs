@@ -30,12 +30,8 @@ pub(super) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         if case.image.digest.is_none() && doc.rules_for(case.group, service).floating == Some(true) {
             let message =
                 format!("image \"{}\" is kept floating, so a node may pull one that is not signed", case.image.text);
-            return Some(FindingWithoutSubject::new(
-                Severity::Error,
-                Code::NotSigned,
-                message,
-                "remove `floating = true`",
-            ));
+            let hint = "remove `floating = true`";
+            return Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint));
         }
         unsigned(case.image, case.facts)
     })

@@ -1,8 +1,8 @@
 //! Checks of tags and digests: whether they match, and whether the tag can move.
 
-use crate::image::ImageRef;
 use crate::image::registry::Facts;
-use crate::image::tag::constancy;
+use crate::image::tag::{TagMutability, constancy};
+use crate::image::{Digest, ImageRef};
 use crate::plan::check::data_step;
 use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
 use crate::plan::finding::{Code, Finding, Severity};
@@ -27,24 +27,19 @@ pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
 /// Returns the findings about the tag and digest of a pin.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let ImageCheckReason::Pin(doc) = case.by else { return Vec::new() };
-    let mut found = Vec::new();
-    found.extend(disagree(case));
+    let mut found = Vec::from_iter(disagree(case));
     found.extend(case.each(|service| {
-        let tag = case.image.tag.as_deref().filter(|_| case.image.digest.is_none())?;
-        let floating = doc.rules_for(case.group, service).floating.unwrap_or(false) && constancy(tag).floats();
-        floating.then(|| {
-            let message = format!("`{tag}` {}, and the pin keeps it floating", tail(constancy(tag).why()));
-            let hint = "remove `floating = true`: the plan then fixes the digest";
-            FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint)
-        })
+        let tag = case.image.tag.as_deref()?;
+        let TagMutability::Floating(why) = constancy(tag) else { return None };
+        if case.image.digest.is_some() || doc.rules_for(case.group, service).floating != Some(true) {
+            return None;
+        }
+        let message = format!("`{tag}` {why}, and the pin keeps it floating");
+        let hint = "remove `floating = true`: the plan then fixes the digest";
+        Some(FindingWithoutSubject::new(Severity::Warning, Code::FloatingTag, message, hint))
     }));
     found.extend(case.each(|service| moved(case, service)));
     found
-}
-
-/// Strips the leading `it ` of a reason, for use after a tag: `it names no version` becomes `names no version`.
-fn tail(why: &str) -> &str {
-    why.strip_prefix("it ").unwrap_or(why)
 }
 
 fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
@@ -75,29 +70,26 @@ fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
 fn moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let running = ImageRef::parse(service.image()).ok()?;
     let is_pinned = case.image.digest.is_none() && running.without_digest() == case.image.text;
-    let said = is_pinned.then(|| tag_moved(&running, case.facts)).flatten()?;
-    Some(unless_data_changes(said, case, service))
+    if is_pinned { tag_moved(&running, case, service) } else { None }
 }
 
-/// Removes the advice to follow a moved tag if the image that it names now changes the data. `case` has the tag without a digest.
-pub(super) fn unless_data_changes(
-    moved: FindingWithoutSubject,
+/// Returns the digest that the tag of a running image names now, if that is another image.
+pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a Digest> {
+    let (_, digest) = running.tag.as_ref().zip(running.digest.as_ref())?;
+    let now = facts.image(running.without_digest()).known()?;
+    (now.digest != *digest && !now.children.contains(digest)).then_some(&now.digest)
+}
+
+/// `case` has the tag of the running image, without its digest.
+pub(super) fn tag_moved(
+    running: &ImageRef,
     case: &ImageCheckInput<'_>,
     service: &Service,
-) -> FindingWithoutSubject {
+) -> Option<FindingWithoutSubject> {
+    let now = moved_to(running, case.facts)?.short();
+    let message = format!("`{}` names @{now} now; @{} runs", running.tag.as_ref()?, running.digest.as_ref()?.short());
     let changes_data = data_step::behind_moved_tag(case, service).is_some();
-    if changes_data { FindingWithoutSubject { hint: String::new(), ..moved } } else { moved }
-}
-
-/// Reports that the tag of a running image names another digest now.
-pub(crate) fn tag_moved(running: &ImageRef, facts: &Facts) -> Option<FindingWithoutSubject> {
-    let (tag, digest) = (running.tag.as_deref()?, running.digest.as_ref()?);
-    let now = facts.image(running.without_digest()).known()?;
-    if now.digest == *digest || now.children.contains(digest) {
-        return None;
-    }
-    let message = format!("`{tag}` names @{} now; @{} runs", now.digest.short(), digest.short());
-    let hint = "pin the tag to run what it names now; nothing changes automatically";
+    let hint = if changes_data { "" } else { "pin the tag to run what it names now; nothing changes automatically" };
     Some(FindingWithoutSubject::new(Severity::Info, Code::TagMoved, message, hint))
 }
 

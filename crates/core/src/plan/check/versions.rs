@@ -110,21 +110,17 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
-    let back = case.ran_in(service);
     let ran = ran_here(case.world, case.group, service, &before.text);
     let known = if ran { "which ran healthy here" } else { "which this service had" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
     let message = format!("{new} is older than {old}, {known}");
-    let (severity, hint) = if back {
-        (Severity::Info, "")
-    } else {
-        (
-            Severity::Warning,
-            "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge",
-        )
-    };
-    Some(FindingWithoutSubject::new(severity, Code::Downgrade, message, hint))
+    if case.ran_in(service) {
+        return Some(FindingWithoutSubject::new(Severity::Info, Code::Downgrade, message, ""));
+    }
+    let hint =
+        "the newer version may have written data that the older one cannot read; pin the newer one, or acknowledge";
+    Some(FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
 /// Warns about another base system under a database: its C library sorts text differently, which can
@@ -151,12 +147,9 @@ fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithou
     // An image on Alpine says so in its tag.
     let is_alpine = [&old, &new].into_iter().flatten().any(|base| base.to_string() == "alpine");
     let unnamed = if is_alpine { "another base" } else { "a base that is not named" };
-    let word = |base: Option<BaseSystem>| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string());
-    let message = format!(
-        "from {} to {}: the C library may sort text differently, and indexes on text may be corrupt",
-        word(old),
-        word(new)
-    );
+    let [old, new] = [old, new].map(|base| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string()));
+    let message =
+        format!("from {old} to {new}: the C library may sort text differently, and indexes on text may be corrupt");
     let hint = "choose a tag on the same base, or plan to reindex";
     Some(FindingWithoutSubject::new(Severity::Warning, Code::FamilyChange, message, hint))
 }
@@ -195,12 +188,8 @@ fn beside_the_manifest(
     let entry = match manifest.postgres(&postgres, &spock) {
         Ok(entry) => entry,
         Err(why) if doc.postgres_version.is_some() => {
-            return Some(FindingWithoutSubject::new(
-                Severity::Info,
-                Code::VersionUnknown,
-                why,
-                "the version manifest has no image to compare this pin with",
-            ));
+            let hint = "the version manifest has no image to compare this pin with";
+            return Some(FindingWithoutSubject::new(Severity::Info, Code::VersionUnknown, why, hint));
         }
         Err(_) => return None,
     };
@@ -222,12 +211,8 @@ fn beside_the_manifest(
         entry.label(),
         entry.image
     );
-    Some(FindingWithoutSubject::new(
-        Severity::Info,
-        Code::DiffersFromManifest,
-        message,
-        "nothing to do if this is intended",
-    ))
+    let hint = "nothing to do if this is intended";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::DiffersFromManifest, message, hint))
 }
 
 /// Returns whether a checked image is the manifest's from another registry: a mirror keeps path and tag, perhaps behind a
@@ -260,21 +245,20 @@ fn newer_build(entry: &VersionEntry, image: &ImageRef) -> Option<FindingWithoutS
         return None;
     }
     let message = format!("the manifest has a newer build for {}: {}", entry.label(), of_entry.short(false));
-    Some(FindingWithoutSubject::new(
-        Severity::Info,
-        Code::NewerBuild,
-        message,
-        "pin it when convenient: tab in its image line lists it first",
-    ))
+    let hint = "pin it when convenient: tab in its image line lists it first";
+    Some(FindingWithoutSubject::new(Severity::Info, Code::NewerBuild, message, hint))
 }
 
-fn newer_version(
+pub(super) fn newer_version(
     manifest: &VersionManifest,
     image: &ImageRef,
     service: &Service,
     facts: &Facts,
 ) -> Option<FindingWithoutSubject> {
-    let tag = pg_tag(image).filter(|_| is_postgres(service))?;
+    if !is_postgres(service) {
+        return None;
+    }
+    let tag = pg_tag(image)?;
     let newer = manifest.newer(&tag.postgres, Some(tag.spock.major()));
     let newest = newer.first()?;
     let message = format!("published upstream: version {} as {}", newest.label(), short(&newest.image));
@@ -294,17 +278,7 @@ fn newer_version(
     Some(FindingWithoutSubject::new(Severity::Info, Code::NewerVersion, message, hint))
 }
 
-/// Returns findings about builds and versions in the manifest that are newer than the running image.
-pub(crate) fn newer_than_runs(
-    running: &ImageRef,
-    service: &Service,
-    manifest: &VersionManifest,
-    facts: &Facts,
-) -> Vec<FindingWithoutSubject> {
-    let build = || {
-        let tag = pg_tag(running).filter(|_| is_postgres(service))?;
-        let entry = manifest.postgres(&tag.postgres.to_string(), &tag.spock.major().to_string()).ok()?;
-        newer_build(entry, running)
-    };
-    build().into_iter().chain(newer_version(manifest, running, service, facts)).collect()
+pub(super) fn newer_build_than_runs(manifest: &VersionManifest, running: &ImageRef) -> Option<FindingWithoutSubject> {
+    let tag = pg_tag(running)?;
+    newer_build(manifest.postgres(&tag.postgres.to_string(), &tag.spock.major().to_string()).ok()?, running)
 }

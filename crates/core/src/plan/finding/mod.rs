@@ -39,7 +39,6 @@ pub struct Finding {
     pub severity: Severity,
     /// The subject: `n1 on host-1, host-2`, a service's name, or an image.
     pub subject: String,
-    /// The statement about the subject.
     pub message: String,
     /// The hint for the operator; empty if nothing has to be done.
     #[serde(default)]

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{HealthInput, LOOP_WINDOW};
+use crate::swarm::task::is_about_health;
 use crate::swarm::task::{TaskSlotKey, slot_key};
 use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::text::size::memory;
@@ -59,7 +60,7 @@ impl CrashSeries {
     /// says that the engine killed the container.
     pub fn brief(&self) -> String {
         let cause = match self.error.as_str() {
-            error if error.contains("unhealthy") => ", health check failed".to_owned(),
+            error if is_about_health(error) => ", health check failed".to_owned(),
             error if error.contains("OOM") => ", out of memory".to_owned(),
             _ if self.may_be_unhealthy() => ", exit 0: health check?".to_owned(),
             _ => self.exit(),
@@ -99,7 +100,7 @@ impl CrashSeries {
     /// The engine kills a container that exceeds its memory limit, and one that does not stop in time. Only the error
     /// says which, and only sometimes: `container init was OOM-killed` (runc).
     pub fn explain(&self) -> Option<String> {
-        if self.error.contains("unhealthy") {
+        if is_about_health(&self.error) {
             return Some("stopped because its health check failed".to_owned());
         }
         if self.may_be_unhealthy() {

@@ -78,9 +78,7 @@ fn good<'a>(service: &Service, tasks: &[&'a Task], now: Time) -> Vec<&'a Task> {
             }
             TaskState::Complete => service.mode.is_job() || !has_ended_badly(task),
             // One that was never healthy may have taken long to be given up.
-            TaskState::Failed => {
-                life(task) >= LONG_RUN && task.exit_code.is_some() && !task.error.contains("unhealthy")
-            }
+            TaskState::Failed => life(task) >= LONG_RUN && task.exit_code.is_some() && !task.was_unhealthy(),
             _ => false,
         }
     };

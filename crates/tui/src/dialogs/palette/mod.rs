@@ -174,7 +174,8 @@ impl Palette {
         let (mut letters, mut words) = (Fuzzy::new(typed), Fuzzy::of_words(typed));
         if letters.is_empty() {
             // Without a text, the palette is the list of commands.
-            let commands = self.entries.iter().enumerate().filter(|(_, one)| one.target.kind() == "command");
+            let commands =
+                self.entries.iter().enumerate().filter(|(_, one)| matches!(one.target, PaletteTarget::Action(_)));
             self.found = commands.map(|(entry, _)| PaletteMatch { entry, letters: Vec::new() }).collect();
             self.matching = self.found.len();
             return;

@@ -124,8 +124,8 @@ pub fn pullable(one: &ClusterState, row: &RollbackCandidate) -> (&'static str, P
     (word, known)
 }
 
-/// Describes a candidate for the panel below the list: its full reference, then its revision, source, nodes and problems.
-pub fn about(one: &ClusterState, row: &RollbackCandidate) -> [String; 2] {
+/// Describes a candidate for the panel below the list: its revision, source, nodes and problems.
+pub fn about(one: &ClusterState, row: &RollbackCandidate) -> Vec<String> {
     let mut parts = Vec::from_iter(match &row.copy {
         EngineCopy::Unknown => None,
         EngineCopy::Gone => Some("the engine has no copy left: only the image can be restored".to_owned()),
@@ -151,7 +151,7 @@ pub fn about(one: &ClusterState, row: &RollbackCandidate) -> [String; 2] {
         Pullable::Gone => parts.push("the registry no longer has it".to_owned()),
         Pullable::Yes | Pullable::Pending => {}
     }
-    [clean(&row.places.image), parts.join(" · ")]
+    parts
 }
 
 /// The actions that only this screen has, without cursor movement.
@@ -264,12 +264,12 @@ impl Screen for CandidatesState {
 /// Builds the text with all details of the chosen image.
 fn details(model: &Model, screen: &CandidatesState) -> Option<TextDialog> {
     let (one, row) = (&model.clusters[screen.cluster], screen.choice()?);
-    let [image, more] = about(one, row);
+    let image = clean(&row.places.image);
     let when = row.last.map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
     let mut lines = vec![format!("image    {image}"), format!("result   {}", row.fared.describe())];
     lines.extend(when.map(|when| format!("last ran {when}")));
     lines.push(format!("registry {}", pullable(one, row).0));
-    lines.extend(more.split(" · ").map(|part| format!("         {part}")));
+    lines.extend(about(one, row).iter().map(|part| format!("         {part}")));
     let title = format!("image of {}", clean(&screen.name));
     Some(TextDialog::new(title, lines))
 }

@@ -45,10 +45,10 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     }
     let strip = parts.strip;
     if let Some(row) = screen.choice() {
-        let [image, more] = about(one, row);
+        let image = clean(&row.places.image);
         let pieces = |text: &str| wrapped(text, room.saturating_sub(2));
         let mut lines: Vec<_> = pieces(&image).into_iter().map(|text| (StyleRole::Text, text)).collect();
-        lines.extend(pieces(&more).into_iter().map(|text| (StyleRole::Dim, text)));
+        lines.extend(pieces(&about(one, row).join(" · ")).into_iter().map(|text| (StyleRole::Dim, text)));
         for (at, (role, text)) in lines.iter().enumerate() {
             draw(frame, strip, at + 1, &plain_line(theme, room, 1, *role, text));
         }

@@ -56,8 +56,10 @@ fn reaction(service: &Service) -> Option<&FailureAction> {
 pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<String> {
     let is_finished = has_finished(service, tasks);
     // Many servers have `on-failure`: only a finished run shows a one-shot.
-    let reaction = reaction(service).filter(|_| is_finished || service.restart == RestartCondition::None)?;
-    let then = match reaction {
+    if !is_finished && service.restart != RestartCondition::None {
+        return None;
+    }
+    let then = match reaction(service)? {
         FailureAction::Rollback => "rolls back, which runs the old spec again",
         _ if !is_finished => "pauses",
         _ if restarts <= 1 => "pauses; pinnace counts exit code 0 as done",

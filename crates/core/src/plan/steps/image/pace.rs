@@ -107,9 +107,8 @@ impl Pace {
 
     /// Says how the pace is kept, if not by the service's update policy.
     pub(crate) fn note(self, own: &UpdatePolicy) -> Option<String> {
-        let skipped = (own.delay > Duration::from_nanos(self.delay))
-            .then(|| format!(", without the update delay of {}", span(own.delay)));
-        let skipped = skipped.unwrap_or_default();
+        let skips = own.delay > Duration::from_nanos(self.delay);
+        let skipped = if skips { format!(", without the update delay of {}", span(own.delay)) } else { String::new() };
         match self.by {
             PaceMeans::UpdatePolicy => None,
             PaceMeans::EngineRollback => Some(format!("by Docker's own rollback{skipped}")),

@@ -393,7 +393,8 @@ impl Planner<'_> {
             None => (with_restart(&service.places), "redeploys, with the same digest"),
         };
         let doc = Self::doc(self.pins_before.as_ref());
-        let (same, needs_registry) = (target.image == service.image(), by == RedeployImage::Tag);
+        let same = target.image == service.image();
+        let needs_registry = by == RedeployImage::Tag;
         let by = if same { ImageCheckReason::Back } else { ImageCheckReason::Pin(&doc) };
         let case = self.check_input(service, &named, by);
         let ran = same || ran_here(self.world, self.group, service, &target.image);

@@ -161,7 +161,7 @@ impl Planner<'_> {
         }
         if way.source == CandidateSource::EnginePrevious {
             // A stack deploy writes the image into a label too.
-            let mut others = service.previous_differs.to_vec();
+            let mut others = service.previous_differs.clone();
             others.retain(|part| !part.is_in_template() && part.names != [STACK_IMAGE]);
             if let Some(chosen) = &chosen {
                 others.retain(|other| chosen.parts.list.iter().all(|part| part.key.path != other.path));

@@ -45,15 +45,17 @@ impl Planner<'_> {
             let scopes = names.iter().cloned().map(Scope::Service);
             return scopes.flat_map(|scope| self.default_targets(&scope, dead_ends)).collect();
         }
-        let (world, services) = (self.world, self.in_scope(scope));
+        let world = self.world;
+        let services = self.in_scope(scope);
         let is_alone = services.len() == 1;
-        // A member that does not come up counts as being updated for a while.
-        let is_broken = |service: &Service| {
-            world.state(&service.id) == HealthState::Updating
-                && world.membership(service).is_some_and(|member| member.trouble.is_some())
-        };
         let fails = |service: &&Service| {
-            if is_alone { world.is_unsettled(service) } else { has_own_trouble(world, service) || is_broken(service) }
+            if is_alone {
+                return world.is_unsettled(service);
+            }
+            // A member that does not come up counts as being updated for a while.
+            let is_broken = world.state(&service.id) == HealthState::Updating
+                && world.membership(service).is_some_and(|member| member.trouble.is_some());
+            is_broken || has_own_trouble(world, service)
         };
         let (mut ways, mut without) = (Targets::new(), Vec::new());
         for service in services.iter().filter(fails) {
@@ -166,12 +168,8 @@ impl Planner<'_> {
             }
         }
         if ways.is_empty() && is_present {
-            self.findings.push(Finding::new(
-                Severity::Info,
-                Code::NothingToDo,
-                clean(id),
-                "nothing to do: that is the present revision",
-            ));
+            let message = "nothing to do: that is the present revision";
+            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(id), message));
         } else if ways.is_empty() && self.wants.is_empty() {
             let finding =
                 Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
@@ -333,12 +331,8 @@ impl Planner<'_> {
     pub(super) fn before_change(&mut self, scope: &Scope, change: &ChangeId) -> Targets {
         let history = self.world.history(self.group);
         let Some(entry) = history.find(change) else {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::NoWayBack,
-                change.to_string(),
-                format!("{} has no change with this id", self.group),
-            );
+            let message = format!("{} has no change with this id", self.group);
+            let finding = Finding::new(Severity::Error, Code::NoWayBack, change.to_string(), message);
             self.findings.push(finding.hint("run `pinnace history` to list the changes"));
             return Vec::new();
         };
@@ -383,12 +377,8 @@ impl Planner<'_> {
             }
         }
         if ways.is_empty() && self.wants.is_empty() && !self.refuses_as_ambiguous(text) {
-            let finding = Finding::new(
-                Severity::Error,
-                Code::NoWayBack,
-                text.to_owned(),
-                "no service that has another image now is known to have run it, and no change has this id",
-            );
+            let message = "no service that has another image now is known to have run it, and no change has this id";
+            let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
             self.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
         }
         ways

@@ -27,18 +27,19 @@ pub(crate) fn findings(world: &World, leaving: &dyn Fn(&Task) -> bool) -> Vec<Fi
 
 fn lost_majority(world: &World, services: &[&Service], leaving: &dyn Fn(&Task) -> bool) -> Option<Finding> {
     let healths = || services.iter().filter_map(|service| world.health(&service.id));
-    let (members, running) =
-        (healths().map(|one| one.desired).sum::<u64>(), healths().map(|one| one.running).sum::<u64>());
+    let members: u64 = healths().map(|one| one.desired).sum();
+    let running: u64 = healths().map(|one| one.running).sum();
     let stops = |task: &&Task| task.state == TaskState::Running && task.desired == TaskState::Running && leaving(task);
     let stopped = services.iter().flat_map(|service| world.tasks(&service.id)).filter(stops).count() as u64;
     let left = running.saturating_sub(stopped);
-    (running > members / 2 && left <= members / 2).then(|| {
-        let mut names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
-        names.sort_unstable();
-        let message = format!(
-            "{left} of {members} members of this etcd would run: no majority, and Patroni demotes a primary without it"
-        );
-        Finding::new(Severity::Warning, Code::EtcdMajority, join_names(&names, NAMED), message)
-            .hint("bring its other members back first, or stop fewer of them")
-    })
+    if running <= members / 2 || left > members / 2 {
+        return None;
+    }
+    let mut names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+    names.sort_unstable();
+    let message = format!(
+        "{left} of {members} members of this etcd would run: no majority, and Patroni demotes a primary without it"
+    );
+    let hint = "bring its other members back first, or stop fewer of them";
+    Some(Finding::new(Severity::Warning, Code::EtcdMajority, join_names(&names, NAMED), message).hint(hint))
 }

@@ -30,9 +30,9 @@ pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
 impl<'a> Planner<'a> {
     /// Plans an action on nodes, given by their ids.
     pub(crate) fn nodes(&mut self, ids: &[NodeId], action: NodeAction) {
-        let (mut targets, world) = (Vec::new(), self.world);
+        let mut targets = Vec::new();
         for id in ids {
-            match world.nodes.get(id) {
+            match self.world.nodes.get(id) {
                 Some(node) => targets.push((node, action)),
                 None => self.missing_node(id),
             }
@@ -57,7 +57,8 @@ impl<'a> Planner<'a> {
             self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
             return;
         };
-        let (mut targets, mut seen, world) = (Vec::new(), BTreeSet::new(), self.world);
+        let mut targets = Vec::new();
+        let mut seen = BTreeSet::new();
         for (_, planned) in record.plan.active() {
             let Some(step) = planned.node() else { continue };
             if step.removes() {
@@ -72,7 +73,7 @@ impl<'a> Planner<'a> {
             }
             let edit = &step.edit;
             let before = edit.before.as_ref().and_then(|value| value.as_str()).unwrap_or_default();
-            match (world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
+            match (self.world.nodes.get(&step.node), NodeAction::of_edit(&edit.path, before)) {
                 (Some(node), Some(action)) => targets.push((node, action)),
                 _ => self.missing_node(&planned.name),
             }
@@ -297,17 +298,18 @@ impl Planner<'_> {
     fn activation_notes(&self, node: &Node) -> Vec<String> {
         let active = Node { availability: Availability::Active, ..node.clone() };
         let loads = self.world.loads();
-        let fits = |service: &Service| loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none();
-        let waits = |service: &Service| {
-            let tasks = self.world.tasks(&service.id).iter();
-            tasks.filter(|task| task.desired <= TaskState::Running).any(|task| task.state == TaskState::Pending)
-        };
-        let is_there = |service: &Service| tasks_on(self.world, &node.id).any(|(own, _)| own.id == service.id);
-        let starts = |service: &&Service| {
-            let starts = if service.mode == ServiceMode::Global { !is_there(service) } else { waits(service) };
-            starts && fits(service)
-        };
-        let names: Vec<String> = self.world.services.values().filter(starts).map(|one| clean(&one.name)).collect();
+        let mut names = Vec::new();
+        for service in self.world.services.values() {
+            let starts = if service.mode == ServiceMode::Global {
+                !tasks_on(self.world, &node.id).any(|(own, _)| own.id == service.id)
+            } else {
+                let mut tasks = self.world.tasks(&service.id).iter();
+                tasks.any(|task| task.desired <= TaskState::Running && task.state == TaskState::Pending)
+            };
+            if starts && loads.refusal(&active, service, &service.places, OwnTasks::Stay).is_none() {
+                names.push(clean(&service.name));
+            }
+        }
         let mut notes = vec![match names.len() {
             0 => "no task waits for this node".to_owned(),
             _ => format!("pending and global tasks may start here: {}", join_names(&names, NAMED)),

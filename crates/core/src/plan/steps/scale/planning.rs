@@ -121,19 +121,16 @@ impl<'a> Planner<'a> {
             return (now, "it is not stopped".to_owned());
         }
         let history = self.world.history(self.group);
-        let mut entries = history.newest_first().filter(|entry| !history.is_gone(entry));
-        let found = entries.find_map(|entry| match &entry.record {
-            None => Some(Err(entry)),
-            Some(_) => last_number(entry, service).map(Ok),
-        });
-        match found {
-            Some(Ok(count)) => (count, "starts again with its last number in the journal".to_owned()),
-            Some(Err(entry)) => {
+        for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
+            if entry.record.is_none() {
                 self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
-                (1, String::new())
+                return (1, String::new());
             }
-            None => (1, "starts with 1: no change says which number it had before".to_owned()),
+            if let Some(count) = last_number(entry, service) {
+                return (count, "starts again with its last number in the journal".to_owned());
+            }
         }
+        (1, "starts with 1: no change says which number it had before".to_owned())
     }
 
     /// Adds the step that sets the number of replicas of a service, with its findings.
@@ -163,12 +160,13 @@ impl<'a> Planner<'a> {
                 notes.push(format!("if a new task fails, pinnace returns it to {}", counted_replicas(now)));
             }
         }
-        let (id, image, rest, fared) =
-            (service.id.clone(), SpecImage::new(service.image()), service.rest.clone(), self.fared(service));
+        let Service { id, rest, .. } = service;
+        let image = SpecImage::new(service.image());
+        let fared = self.fared(service);
         let kind = if is_change {
-            StepKind::Scale(ScaleStep { service: id, edit, rest, image, fared, lands })
+            StepKind::Scale(ScaleStep { service: id.clone(), edit, rest: rest.clone(), image, fared, lands })
         } else {
-            StepKind::Image(ImageStep { fared, ..ImageStep::new(id, image.clone(), image, rest) })
+            StepKind::Image(ImageStep { fared, ..ImageStep::new(id.clone(), image.clone(), image, rest.clone()) })
         };
         self.steps.push(Step {
             member: member_of(service),

@@ -115,21 +115,21 @@ impl PlanView<'_> {
             pen.put(role, &text);
         } else {
             self.summary(&mut pen);
-            pen.put(StyleRole::Text, &self.duration());
+            pen.put(StyleRole::Text, &self.duration().map(|time| format!(" · {time}")).unwrap_or_default());
         }
         pen.line()
     }
 
-    /// Returns the time that the plan takes, to follow other words; empty while it is incomplete, or if it takes no step.
-    fn duration(&self) -> String {
+    /// Returns the time that the plan takes; `None` while it is incomplete, or if it takes no step.
+    fn duration(&self) -> Option<String> {
         let time = self.screen.shown.plan.describe_duration(self.model.config.settings.settle());
-        time.filter(|_| self.screen.fresh != Freshness::Incomplete).map(|time| format!(" · {time}")).unwrap_or_default()
+        if self.screen.fresh == Freshness::Incomplete { None } else { time }
     }
 
     /// Builds the title line: what the plan does, its time, and its staleness.
     fn title(&self) -> Line<'static> {
         let (text, role) = self.staleness(self.screen);
-        let time = self.duration().strip_prefix(" · ").map(|time| format!("{time} · ")).unwrap_or_default();
+        let time = self.duration().map(|time| format!("{time} · ")).unwrap_or_default();
         let right = width(&time) + width(&text);
         let title = self.screen.shown.plan.title().replace('→', symbols::arrow(ascii(self.model)));
         let mut pen = self.pen();
