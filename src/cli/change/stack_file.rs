@@ -50,6 +50,7 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
 pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
+    session.cluster.check_owners(&mut world).await;
     let (group, scope) = stack(&world, name)?;
     let (doc, mut facts) = (pins::read(&session.pins_in_force(&mut world, &group).await?), session.facts());
     if let Some(entry) = world.history(&group).unfinished() {

@@ -26,6 +26,7 @@ pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool
     let session = Session::open(stage)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
+    session.cluster.check_owners(&mut world).await;
     let target = group.map(|name| selector::target(&world, name)).transpose()?;
     let only = target.as_ref().map(|(group, _)| group);
     let is_shown = |service: &Service| {

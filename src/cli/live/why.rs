@@ -33,6 +33,7 @@ pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, F
     let session = Session::open(stage)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
+    session.cluster.check_owners(&mut world).await;
     let (group, scope) = match selector::target(&world, target) {
         Ok(found) => found,
         Err(unknown) => match selector::node(&world, target) {

@@ -30,6 +30,7 @@ const WARNINGS: usize = 5;
 pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
+    session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     let only = what.map(|name| selector::target(&world, name)).transpose()?;
     let scope = only.as_ref().map(|(group, scope)| (group, scope));

@@ -4,7 +4,9 @@ use super::history::logged_changes;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use pinnace_core::journal::{FaultyEntry, JournalPlace, JournalRepair, audit};
+use pinnace_core::journal::{
+    AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, VanishedGroup, audit, vanished_groups,
+};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 
@@ -13,7 +15,7 @@ const LEFT_JOB: &str = "a job of a pinnace that was interrupted";
 /// Lists the faulty entries; exit code 1 if there are any.
 pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let (place, faults) = faults(&session).await?;
+    let (place, faults) = faults(&session, &session.cluster.journal.audited().await?).await?;
     let mut entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
     entries.extend(session.cluster.journal.left_jobs().await?.iter().map(|job| left_job(job, false)));
     let is_sound = entries.is_empty();
@@ -28,9 +30,17 @@ pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
 /// Repairs the faulty entries; without `yes`, only shows what would be done.
 pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
-    let (place, faults) = faults(&session).await?;
+    let mut stored = session.cluster.journal.audited().await?;
+    let vanished = removable_groups(&session, &stored).await.unwrap_or_else(|failure| {
+        session.out.note(&format!("warning: it is not known which groups still exist: {}", failure.message));
+        Vec::new()
+    });
+    stored.retain(|config| !vanished.iter().flat_map(|group| &group.entries).any(|entry| entry.config == config.name));
+    let (place, faults) = faults(&session, &stored).await?;
     let jobs = session.cluster.journal.left_jobs().await?;
-    let open = jobs.len() + faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
+    let open = vanished.len()
+        + jobs.len()
+        + faults.iter().filter(|fault| !matches!(fault.repair, JournalRepair::Keep(_))).count();
     if yes && open > 0 {
         admit_journal_write(&session, named).await?;
     }
@@ -49,7 +59,26 @@ pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bo
         }
         entries.push(left_job(job, yes && failed.is_none()));
     }
+    let mut summaries = Vec::new();
+    for VanishedGroup { group, entries: configs, .. } in &vanished {
+        for config in configs {
+            if yes && failed.is_none() {
+                failed = session.cluster.journal.repair(config).await.err();
+            }
+            if json {
+                entries.push(entry(config, yes && failed.is_none()));
+            }
+        }
+        let action = if yes && failed.is_none() { "removed" } else { "remove" };
+        summaries.push(format!("{group} no longer exists"));
+        summaries.push(format!("  repair: {action} its entries ({}), with its history and its pins", configs.len()));
+    }
     show(&session, &place, entries, json);
+    if !json {
+        for line in summaries {
+            session.out.line(&clean(&line));
+        }
+    }
     if let Some(fault) = failed {
         return Err(fault.into());
     }
@@ -60,14 +89,28 @@ pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bo
     Ok(Exit::Done)
 }
 
-/// Reads the whole journal, and this machine's log for the records that it still has.
-async fn faults(session: &Session) -> Result<(JournalPlace, Vec<FaultyEntry>), Failure> {
-    let stored = session.cluster.journal.audited().await?;
+async fn removable_groups(session: &Session, stored: &[AuditedConfig]) -> Result<Vec<VanishedGroup>, Failure> {
+    let mut groups = Vec::new();
+    for group in vanished_groups(stored, &session.world().await?) {
+        if !session.cluster.journal.has_live_owner(&group.unfinished).await? {
+            groups.push(group);
+        }
+    }
+    // A stack may have been deployed again during the wait for a heartbeat.
+    if !groups.is_empty() {
+        let world = session.world().await?;
+        groups.retain(|vanished| world.has_vanished(&vanished.group));
+    }
+    Ok(groups)
+}
+
+/// Audits the entries against this machine's log, which may still have a lost record.
+async fn faults(session: &Session, stored: &[AuditedConfig]) -> Result<(JournalPlace, Vec<FaultyEntry>), Failure> {
     let swarm = session.cluster.docker.info().await?.engine.swarm;
     let logged = logged_changes(session, &swarm).await;
     let known = |change: &str| Some((**logged.get(change)?.prepared.as_ref()?).clone());
     let place = session.cluster.journal.place().await?;
-    let faults = audit(&stored, &place, known);
+    let faults = audit(stored, &place, known);
     Ok((place, faults))
 }
 

@@ -24,6 +24,7 @@ pub async fn run(stage: &CliContext, args: &ReportArgs) -> Result<Exit, Failure>
     let since = args.since.as_deref().map(|text| parse_since(text, clock.now(), offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` covers the last two hours"))?;
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
+    session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     let only = args.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let (group, only) = (only.as_ref().map(|(group, _)| group), only.as_ref().map(|(group, scope)| (group, scope)));

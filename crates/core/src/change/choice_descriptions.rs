@@ -257,7 +257,7 @@ mod tests {
             let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value)).collect();
             let at = Some(Time(hour * HOUR));
             let name = slot_name(&GroupKey::parse("stack/s").unwrap(), *seq);
-            history.learn_slot(ChangeSlot::read("id", 1, at, &name, &labels).unwrap(), Time(0));
+            history.learn_slot(ChangeSlot::read("id", 1, at, &name, &labels).unwrap(), None);
             let (v, change, plan) = (1, format!("c{seq}"), plan(change));
             history.learn_record(
                 &change.as_str().into(),

@@ -24,11 +24,11 @@ pub struct AuditedConfig {
     pub index: u64,
     /// The size of its data, in bytes.
     bytes: usize,
-    content: AuditedContent,
+    pub(super) content: AuditedContent,
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum AuditedContent {
+pub(super) enum AuditedContent {
     Slot(Box<ChangeSlot>),
     /// A slot that this version leaves out, with the reason, and the group and number of its name.
     BadSlot {

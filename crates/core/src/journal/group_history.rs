@@ -1,18 +1,21 @@
 //! The change log of one group.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, StepState};
+use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, RECORD, STILL, StepState};
 use crate::plan::ChangeRecord;
 use crate::swarm::id::{ChangeId, ServiceId};
 use crate::text::name_list::join_names;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
-/// The age of the last heartbeat after which an owner counts as unresponsive without a wait. An owner writes every few
-/// seconds; the rest allows for clocks that disagree.
-const LONG_SILENT: Duration = Duration::from_secs(120);
+impl ChangeSlot {
+    /// Returns whether the owner's last heartbeat is dated [`STILL`] ago or earlier. The leader dates it, so by any other clock
+    /// this is only a suspicion.
+    pub fn is_overdue(&self, now: Time) -> bool {
+        !self.labels.state.is_terminal() && self.written.is_some_and(|written| now.since(written) >= STILL)
+    }
+}
 
 /// One change of a group: its slot, its record once it was read, and what is known of its owner.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,14 +29,13 @@ pub struct ChangeEntry {
 }
 
 impl ChangeEntry {
-    /// Makes the entry of a slot that was read at `now`; of the same change, it keeps what `old` knew.
-    fn new(slot: ChangeSlot, old: Option<Self>, now: Time) -> Self {
+    /// Keeps what `old` knew if it is the same change. `now` is `None` if the leader's clock is not known.
+    fn new(slot: ChangeSlot, old: Option<Self>, now: Option<Time>) -> Self {
         let old = old.filter(|old| old.slot.change == slot.change);
-        let is_long_silent = || slot.written.is_some_and(|written| now.since(written) >= LONG_SILENT);
         let owner = match &old {
             _ if slot.labels.owner.is_empty() => OwnerState::Released,
             Some(old) if (&old.slot.config, old.slot.index) == (&slot.config, slot.index) => old.owner,
-            None if is_long_silent() => OwnerState::Overdue,
+            None if now.is_some_and(|now| slot.is_overdue(now)) => OwnerState::Overdue,
             // A write since the last look is a sign of life, whatever the clocks say.
             _ => OwnerState::Owned,
         };
@@ -84,7 +86,7 @@ impl ChangeEntry {
 pub enum OwnerState {
     /// An owner that writes, or of which nothing else is known yet.
     Owned,
-    /// An owner whose last heartbeat was long ago when its slot was first read. Clocks may be wrong, so this is no reason to
+    /// An owner whose last heartbeat is dated long ago. Clocks may be wrong, so this is no reason to
     /// skip the wait before a takeover.
     Overdue,
     /// An owner without a sign of life: it may be gone, or the swarm takes no writes.
@@ -123,13 +125,13 @@ pub struct GroupHistory {
 
 impl GroupHistory {
     /// Adds or replaces a slot that was read at `now`; a record already known for the same change is kept.
-    pub(crate) fn learn_slot(&mut self, slot: ChangeSlot, now: Time) {
+    pub(crate) fn learn_slot(&mut self, slot: ChangeSlot, now: Option<Time>) {
         let old = self.entries.remove(&slot.seq);
         self.entries.insert(slot.seq, ChangeEntry::new(slot, old, now));
     }
 
     /// Adds or replaces a slot whose owner shows no sign of life.
-    pub(crate) fn learn_silence(&mut self, slot: ChangeSlot, now: Time) {
+    pub(crate) fn learn_silence(&mut self, slot: ChangeSlot, now: Option<Time>) {
         let seq = slot.seq;
         self.learn_slot(slot, now);
         if let Some(entry) = self.entries.get_mut(&seq).filter(|entry| entry.owner != OwnerState::Released) {
@@ -137,8 +139,18 @@ impl GroupHistory {
         }
     }
 
+    pub(crate) fn learn_overdue(&mut self, slot: ChangeSlot) {
+        let seq = slot.seq;
+        self.learn_slot(slot, None);
+        if let Some(entry) = self.entries.get_mut(&seq)
+            && entry.owner == OwnerState::Owned
+        {
+            entry.owner = OwnerState::Overdue;
+        }
+    }
+
     /// Replaces all slots of the group by those read at `now`; changes without a slot are dropped.
-    pub(crate) fn learn_all(&mut self, slots: Vec<ChangeSlot>, now: Time) {
+    pub(crate) fn learn_all(&mut self, slots: Vec<ChangeSlot>, now: Option<Time>) {
         let mut old = std::mem::take(&mut self.entries);
         for slot in slots {
             let known = old.remove(&slot.seq);
@@ -325,7 +337,7 @@ mod tests {
             let mut log = GroupHistory::default();
             for (slot, is_silent) in reads {
                 let learn = if *is_silent { GroupHistory::learn_silence } else { GroupHistory::learn_slot };
-                learn(&mut log, slot.clone(), NOW);
+                learn(&mut log, slot.clone(), Some(NOW));
             }
             let entry = log.newest().unwrap();
             (entry.outcome(), entry.journaled_outcome(), entry.missing_owner())
@@ -353,7 +365,7 @@ mod tests {
         let labels = [("pinnace.change", "c"), ("pinnace.state", "done")];
         let labels: BTreeMap<String, String> = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
         let mut log = GroupHistory::default();
-        log.learn_slot(ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap(), Time(0));
+        log.learn_slot(ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap(), None);
         log.learn_record(&"c".into(), None);
         assert_eq!(log.pins(), Ok(None));
         log.forget_missing();

@@ -12,6 +12,7 @@ pub mod local_log;
 mod prune;
 mod slot;
 mod temporary_policy;
+mod vanished_groups;
 mod watched_time;
 
 pub use audit::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
@@ -25,6 +26,7 @@ pub use slot::{
     ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
 };
 pub use temporary_policy::TemporaryPolicy;
+pub use vanished_groups::{VanishedGroup, vanished_groups};
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 
 use serde::{Deserialize, Serialize};

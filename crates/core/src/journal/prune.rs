@@ -15,6 +15,8 @@ use crate::time::Time;
 const NEWEST: usize = 20;
 /// The number of changes of a group above which the oldest are removed.
 const MOST: usize = 50;
+/// The number of newest changes of a group that keep their logs. No decision and no screen needs a log.
+const LOGGED: usize = 3;
 /// The size of all journal objects above which the oldest are removed, in bytes.
 const BYTES: usize = 4_000_000;
 
@@ -87,14 +89,17 @@ struct StoreIndex<'a> {
 /// Returns the ids of the objects to remove. Each inner list belongs together and is removed in its order;
 /// if one object of a list cannot be removed, the rest of the list stays.
 ///
+/// Logs go first: only the newest 3 changes of a group, unfinished ones and those of a newer pinnace keep theirs.
+///
 /// Always kept are: the newest 20 changes of a group, unfinished changes, what a newer pinnace wrote, the
 /// change whose pins are in force, and the last good run of every service. Of the others the oldest are
 /// removed, beyond 50 per group and beyond 4 MB in total. A record without a slot is removed once it can
 /// never be claimed, that is once its group has a slot newer than the record's parent. Of the external
 /// deploys, the newest of every service is kept, and 50 records per group. No wall clock decides anything.
 pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
-    let store = StoreIndex::of(stored);
-    let mut gone = store.strays();
+    let mut store = StoreIndex::of(stored);
+    let mut gone = store.take_old_logs();
+    gone.extend(store.strays());
     let mut left: usize = stored.iter().map(|one| one.bytes).sum();
     left -= gone.iter().map(|chain| chain.bytes).sum::<usize>();
     let mut queues: Vec<(usize, std::vec::IntoIter<DeletionChain>)> = Vec::new();
@@ -141,6 +146,16 @@ impl<'a> StoreIndex<'a> {
             }
         }
         store
+    }
+
+    fn take_old_logs(&mut self) -> Vec<DeletionChain> {
+        let mut old = Vec::new();
+        for (_, slot) in self.slots.values().flat_map(|slots| slots.values().rev().skip(LOGGED)) {
+            if slot.labels.state.is_terminal() && !slot.is_foreign() {
+                old.extend(self.logs.remove(&slot.change).unwrap_or_default());
+            }
+        }
+        old.into_iter().map(|log| DeletionChain { ids: vec![log.id.clone()], bytes: log.bytes }).collect()
     }
 
     fn chain(&self, slot: Option<&StoredConfig>, change: &ChangeId) -> DeletionChain {
@@ -285,23 +300,24 @@ mod tests {
             self.put(&format!("{LOG}{change}.o"), &BTreeMap::new(), 100, b"{}");
         }
 
-        /// Returns the numbers of the changes that are removed, and the names of the other objects that are.
+        /// Returns the numbers of the changes that are removed, and the names of the removed objects that belong to no change.
         fn gone(&self) -> (Vec<u64>, Vec<String>) {
             gone(&self.stored)
         }
     }
 
     fn gone(stored: &[StoredConfig]) -> (Vec<u64>, Vec<String>) {
-        let (mut numbers, mut others) = (Vec::new(), Vec::new());
+        let (mut numbers, mut others, mut logs) = (Vec::new(), Vec::new(), Vec::new());
         for chain in doomed(stored) {
             let (group, _) = chain[0].split_once(':').unwrap();
             let names: Vec<&str> = chain.iter().map(|id| id.split_once(':').unwrap().1).collect();
             match names[0].strip_prefix(SLOT).and_then(|name| name.rsplit_once('.')) {
                 Some((_, seq)) => {
-                    let others = [format!("{RECORD}{group}-{seq}"), format!("{LOG}{group}-{seq}.o")];
-                    assert_eq!(names[1..], others, "slot first");
+                    assert_eq!(names[1..], [format!("{RECORD}{group}-{seq}")], "slot first");
+                    assert!(logs.contains(&format!("{LOG}{group}-{seq}.o")), "its log went before");
                     numbers.push(seq.parse().unwrap());
                 }
+                None if names[0].starts_with(&format!("{LOG}{group}-")) => logs.push(names[0].to_owned()),
                 None => others.extend(names.into_iter().map(str::to_owned)),
             }
         }
@@ -317,6 +333,15 @@ mod tests {
             shelf.change(seq, state, letters, 1, 1000);
         }
         shelf
+    }
+
+    #[test]
+    fn old_changes_lose_their_logs_unless_they_are_open_or_newer() {
+        let mut sample = StoreSample::new("stack/shop");
+        sample.change(1, "running", "p", 1, 10);
+        sample.change(2, "done", "d", VERSION + 1, 10);
+        (3..=7).for_each(|seq| sample.change(seq, "done", "d", 1, 10));
+        assert_eq!(doomed(&sample.stored), [["shop:pinnace.l.shop-4.o"], ["shop:pinnace.l.shop-3.o"]]);
     }
 
     #[test]

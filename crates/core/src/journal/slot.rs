@@ -328,6 +328,11 @@ impl SlotIdleTimer {
         asked.saturating_sub(since) >= STILL
     }
 
+    /// Returns how long the index had not moved when the latest read was `asked`.
+    pub fn idle(&self, asked: Duration) -> Duration {
+        self.since.map_or(Duration::ZERO, |since| asked.saturating_sub(since))
+    }
+
     /// Applies a failed read: the wait starts again with the next one.
     pub fn failed(&mut self) {
         self.since = None;

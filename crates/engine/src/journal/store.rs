@@ -330,6 +330,16 @@ impl Journal {
         Ok(left)
     }
 
+    /// Returns whether an owner still writes one of these slots. Each silent owner takes the whole wait.
+    pub async fn has_live_owner(&self, slots: &[ChangeSlot]) -> Result<bool, DockerError> {
+        for slot in slots {
+            if self.liveness(&mut slot.clone()).await? == Liveness::Alive {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Watches a slot until its owner shows that it is alive, or has not written it for long enough; keeps `slot` up to date.
     ///
     /// One write proves nothing: an owner that was stopped or killed can have one on its way. It cannot have two, because it

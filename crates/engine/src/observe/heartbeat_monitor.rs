@@ -5,12 +5,18 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::cluster::Cluster;
 use crate::journal::{Journal, is_given_up};
 use crate::process::Process;
 use pinnace_core::journal::{ChangeSlot, SlotIdleTimer};
+use pinnace_core::swarm::world::{Observation, World};
+use pinnace_core::time::Time;
 
 /// The interval between two reads of the open slots.
 const LOOK: Duration = Duration::from_secs(3);
+
+/// A live owner writes within this time. It confirms the date of a heartbeat, which a wrong clock can make look old.
+const MISSED_BEAT: Duration = Duration::from_secs(5);
 
 /// The slots that have an owner, by their config's id.
 pub(super) struct HeartbeatMonitor {
@@ -24,6 +30,7 @@ pub(super) struct SlotRead {
     slot: Option<ChangeSlot>,
     asked: Duration,
     answered: Duration,
+    at: Time,
 }
 
 impl HeartbeatMonitor {
@@ -58,18 +65,26 @@ impl HeartbeatMonitor {
         self.slots.keys().cloned().collect()
     }
 
-    /// Records what was read; returns the slots, each with whether its owner shows no sign of life.
-    pub(super) fn heard(&mut self, reads: Vec<SlotRead>, observer: &Process) -> Vec<(ChangeSlot, bool)> {
+    /// Records what was read, and returns what it shows about each owner.
+    pub(super) fn heard(&mut self, reads: Vec<SlotRead>, observer: &Process) -> Vec<Observation> {
         let mut seen = Vec::new();
-        for SlotRead { config, slot, asked, answered } in reads {
+        for SlotRead { config, slot, asked, answered, at } in reads {
             let Some(still) = self.slots.get_mut(&config) else { continue };
             let Some(slot) = slot else {
                 still.failed();
                 continue;
             };
             let silent = still.read(slot.index, asked, answered) || is_given_up(&slot, observer);
+            let overdue = slot.is_overdue(at) && still.idle(asked) >= MISSED_BEAT;
             self.learn(&slot);
-            seen.push((slot, silent));
+            let slot = Box::new(slot);
+            seen.push(if silent {
+                Observation::Silent(slot)
+            } else if overdue {
+                Observation::Overdue(slot)
+            } else {
+                Observation::ChangeSlot(slot)
+            });
         }
         seen
     }
@@ -82,7 +97,34 @@ pub(super) async fn read_all(journal: Journal, configs: Vec<String>) -> Vec<Slot
     for config in configs {
         let asked = clock.boottime();
         let slot = journal.slot(&config).await.ok().flatten().map(super::cleaned);
-        reads.push(SlotRead { config, slot, asked, answered: clock.boottime() });
+        reads.push(SlotRead { config, slot, asked, answered: clock.boottime(), at: clock.now() });
     }
     reads
+}
+
+impl Cluster {
+    /// Waits for the next heartbeat of each owner that looks overdue by a clock other than the leader's. It takes seconds, so it
+    /// is only for verbs that show whether a change is running.
+    pub async fn check_owners(&self, world: &mut World) {
+        let clock = self.journal.clock();
+        let suspects: Vec<ChangeSlot> = world
+            .histories()
+            .filter_map(|history| history.unfinished())
+            .filter(|entry| {
+                entry.missing_owner().is_none() && !entry.slot.is_foreign() && entry.slot.is_overdue(clock.now())
+            })
+            .map(|entry| entry.slot.clone())
+            .collect();
+        if suspects.is_empty() {
+            return;
+        }
+        tokio::time::sleep(MISSED_BEAT).await;
+        for slot in suspects {
+            if let Ok(Some(read)) = self.journal.slot(&slot.config).await
+                && read.index == slot.index
+            {
+                world.apply(Observation::Overdue(Box::new(slot)), clock.now());
+            }
+        }
+    }
 }

@@ -386,9 +386,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 out(Observation::ChangeSlot(slot));
             }
             CallResult::Open(reads) => {
-                for (slot, silent) in self.open.heard(reads, self.docker.process()) {
-                    let slot = Box::new(slot);
-                    out(if silent { Observation::Silent(slot) } else { Observation::ChangeSlot(slot) });
+                for seen in self.open.heard(reads, self.docker.process()) {
+                    out(seen);
                 }
             }
         }

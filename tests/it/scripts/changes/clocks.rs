@@ -57,3 +57,39 @@ async fn a_reversed_update_is_named_whatever_the_clocks_say() {
         assert!(said.contains("again: its update was reversed"), "{seconds} s ahead: {said}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_owner_is_seen_after_thirty_seconds_through_any_manager() {
+    for (node, seconds) in [("node-1", 0), ("node-1", 7200), ("node-2", 0), ("node-2", -7200)] {
+        let swarm = Swarm::start();
+        let pins = ["a", "b"].map(|member| format!("--pin={member}={HUB}/app:2"));
+        let first = killed_before(&swarm, "dp");
+        assert_eq!(first.run(&["apply", "shop", &pins[0], &pins[1], "--settle", "0"]).await.code, None);
+        let second = with_clock(swarm.at(node), seconds);
+        tokio::time::sleep(Duration::from_secs(20)).await;
+        let said = second.run(&["status", "shop"]).await;
+        assert!(said.err.contains("stack/shop is running"), "{node}, {seconds} s ahead: {said:?}");
+        let mut desk = keys::Desk::open(&swarm.at(node), (160, 50));
+        desk.wait("the dead owner", 15, |text| text.contains("unfinished")).await;
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        let said = second.run(&["status", "shop"]).await;
+        assert!(said.err.contains("stack/shop is unfinished"), "{node}, {seconds} s ahead: {said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_live_owner_is_running_whatever_the_clocks_say() {
+    let swarm = Swarm::start();
+    let (owner, pin) = (swarm.at("node-1"), format!("--pin=a={HUB}/app:2"));
+    let apply = ["apply", "shop", &pin, "--settle", "120"];
+    let (applied, ()) = tokio::join!(owner.run(&apply), async {
+        tokio::time::sleep(Duration::from_secs(40)).await;
+        for seconds in AHEAD {
+            for node in ["node-1", "node-2"] {
+                let said = with_clock(swarm.at(node), seconds).run(&["status", "shop"]).await;
+                assert!(said.err.contains("stack/shop is running"), "{node}, {seconds} s ahead: {said:?}");
+            }
+        }
+    });
+    applied.exit(0);
+}

@@ -64,7 +64,7 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
     assert_eq!(numbers, wanted, "fifty, and the first among them: it is the last good run of its service");
     let records = swarm.configs("pinnace.r.").await;
     assert_eq!((records.len(), records.contains(&format!("pinnace.r.{first}"))), (51, true));
-    assert_eq!(swarm.configs("pinnace.l.").await.len(), 51);
+    assert_eq!(swarm.configs("pinnace.l.").await.len(), 3 + 1);
     let before = operator.calls().len();
     let history = operator.run(&["history", "whole", "--json"]).await.exit(0).json();
     assert_eq!(history["changes"].as_array().unwrap().len(), 50);
@@ -73,10 +73,10 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
     let here: Vec<u64> =
         history["local_only"].as_array().unwrap().iter().map(|it| it["seq"].as_u64().unwrap()).collect();
     assert_eq!(here, [4, 3, 2], "this machine still knows what was pruned");
-    // Each slot was deleted before its record and log.
+    // Three slots with their records, and all logs of the group but three.
     let deleted: Vec<String> =
         operator.calls().into_iter().filter(|it| it.method == "DELETE").map(|it| it.path).collect();
-    assert_eq!(deleted.len(), 9);
+    assert_eq!(deleted.len(), 3 * 2 + 50);
 }
 
 #[tokio::test(start_paused = true)]
@@ -112,7 +112,7 @@ async fn pruning_that_fails_fails_nothing() {
     assert_eq!((swarm.configs("pinnace.s.").await.len(), swarm.configs("pinnace.r.").await.len()), (50, 52));
     apply(&first, 52).await;
     assert_eq!((swarm.configs("pinnace.s.").await.len(), swarm.configs("pinnace.r.").await.len()), (50, 50));
-    assert_eq!(swarm.configs("pinnace.l.").await.len(), 50);
+    assert_eq!(swarm.configs("pinnace.l.").await.len(), 3);
 }
 
 #[tokio::test(start_paused = true)]

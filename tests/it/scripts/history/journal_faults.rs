@@ -214,3 +214,53 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     desk.press("enter g g R");
     desk.wait("the warning", 20, |text| text.contains("! only the journal says") && text.contains("by eve")).await;
 }
+
+fn store_slot(swarm: &Swarm, group: &str, edits: &[(&str, &str)]) -> String {
+    let group = GroupKey::parse(group).unwrap();
+    let name = format!("pinnace.s.{}.1", group.hash());
+    store(swarm, &name, &labels(&group, &group.name, edits), &json!({ "v": 1, "change": group.name }).to_string());
+    name
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_entries_of_a_vanished_group_go_only_with_consent() {
+    let swarm = Swarm::start();
+    let operator = swarm.at("node-1");
+    operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0"]).await.exit(0);
+    let mut kept = swarm.configs("pinnace.").await;
+    operator.run(&["apply", "whole", "--pin", &format!("{HUB}/app:2"), "--settle", "0", "--ack"]).await.exit(0);
+    swarm.sim.with(|world| world.remove_service("whole")).unwrap();
+    operator.run(&["journal", "check"]).await.exit(0);
+
+    store_slot(&swarm, "stack/killed", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
+    kept.push(store_slot(&swarm, "swarm/nodes", &[]));
+    kept.push(store_slot(&swarm, "stack/newer", &[("pinnace.v", "99")]));
+    kept.sort();
+    let status = operator.run(&["status"]).await;
+    assert!(!status.err.contains("a change of"), "{status:?}");
+
+    let before = swarm.configs("pinnace.").await;
+    let shown = operator.run(&["journal", "repair"]).await.exit(3);
+    assert!(shown.out.contains("service/whole no longer exists"), "{shown:?}");
+    assert_eq!(swarm.configs("pinnace.").await, before);
+    operator.run(&["journal", "repair", "--yes"]).await.exit(0);
+    assert_eq!(swarm.configs("pinnace.").await, kept);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_vanished_group_stays_while_its_owner_lives() {
+    let swarm = Swarm::start();
+    let name = store_slot(&swarm, "stack/gone", &[("pinnace.state", "running"), ("pinnace.owner", "ann")]);
+    let (owner, operator) = (swarm.at("node-1"), swarm.at("node-2"));
+    let (repaired, ()) = tokio::join!(operator.run(&["journal", "repair", "--yes"]), async {
+        let journal = &owner.given.cluster.journal;
+        for _ in 0..4 {
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            let mut slot = journal.slots().await.unwrap().remove(0);
+            slot.labels.beat += 1;
+            journal.swap(&slot, &slot.labels).await.unwrap();
+        }
+    });
+    repaired.exit(0);
+    assert_eq!(swarm.configs("pinnace.").await, [name]);
+}

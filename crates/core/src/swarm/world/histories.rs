@@ -58,7 +58,7 @@ mod tests {
             let labels = [("pinnace.v", "1"), ("pinnace.change", "c"), ("pinnace.state", state)];
             let labels = labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
             let slot = ChangeSlot::read("cfg", 1, None, "pinnace.s.0123.1", &labels).unwrap();
-            histories.edit("0123".to_owned(), |history| history.learn_slot(slot, NOW));
+            histories.edit("0123".to_owned(), |history| history.learn_slot(slot, Some(NOW)));
         };
         learn(&mut histories, "running");
         histories.edit_each(|_| true, |history| history.learn_record(&"c".into(), None));
@@ -67,7 +67,7 @@ mod tests {
         assert_eq!(histories.open().count(), 0, "it has ended, and has no record to read");
         histories.edit_each(|_| true, GroupHistory::forget_missing);
         assert_eq!(histories.open().count(), 1, "its record is to be read again");
-        histories.edit_each(|_| true, |history| history.learn_all(Vec::new(), NOW));
+        histories.edit_each(|_| true, |history| history.learn_all(Vec::new(), Some(NOW)));
         assert_eq!(histories.open().count(), 0, "it was pruned");
     }
 }

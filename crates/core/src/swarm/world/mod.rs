@@ -93,6 +93,20 @@ pub struct World {
 impl World {
     /// Applies an observation made at `now`, and returns the groups it affects.
     pub fn apply(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
+        let knew_manager = self.nodes.contains_key(&self.engine.node);
+        let mut groups = self.take_in(seen, now);
+        // The first answers arrive in any order, so the slots may have been read before their dates could be trusted.
+        if !knew_manager && self.is_at_leader() {
+            let slots = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.slot);
+            let overdue: Vec<ChangeSlot> = slots.filter(|slot| slot.is_overdue(now)).cloned().collect();
+            for slot in overdue {
+                groups.extend(self.apply_journal(Observation::Overdue(Box::new(slot)), now));
+            }
+        }
+        groups
+    }
+
+    fn take_in(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
         if seen.renews_picture() {
             self.heard = Some(now);
         }
@@ -136,6 +150,7 @@ impl World {
             | Observation::UnreadableJournal(_)
             | Observation::ChangeSlot(_)
             | Observation::Silent(_)
+            | Observation::Overdue(_)
             | Observation::Record { .. }
             | Observation::UnreadableRecord { .. }
             | Observation::Sightings { .. } => {
@@ -159,7 +174,13 @@ impl World {
         }
     }
 
+    /// Our clock is corrected by that of the manager that answers, but it is the leader that dates heartbeats.
+    fn is_at_leader(&self) -> bool {
+        self.nodes.get(&self.engine.node).is_some_and(|node| node.leader)
+    }
+
     fn apply_journal(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
+        let leader_now = self.is_at_leader().then_some(now);
         let touched = match seen {
             Observation::Slots(slots) => {
                 self.slots_read = true;
@@ -173,7 +194,7 @@ impl World {
                 }
                 let touched = by_group.values().flatten().filter_map(ChangeSlot::group).collect();
                 for (hash, slots) in by_group {
-                    self.histories.edit(hash, |history| history.learn_all(slots, now));
+                    self.histories.edit(hash, |history| history.learn_all(slots, leader_now));
                 }
                 // Also of groups whose changes are all gone.
                 self.count_all_missing();
@@ -185,12 +206,17 @@ impl World {
             }
             Observation::ChangeSlot(slot) => {
                 let touched = slot.group().into_iter().collect();
-                self.histories.edit(slot.group_hash.clone(), |history| history.learn_slot(*slot, now));
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_slot(*slot, leader_now));
+                touched
+            }
+            Observation::Overdue(slot) => {
+                let touched = slot.group().into_iter().collect();
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_overdue(*slot));
                 touched
             }
             Observation::Silent(slot) => {
                 let touched = slot.group().into_iter().collect();
-                self.histories.edit(slot.group_hash.clone(), |history| history.learn_silence(*slot, now));
+                self.histories.edit(slot.group_hash.clone(), |history| history.learn_silence(*slot, leader_now));
                 touched
             }
             Observation::Record { change, record } => {
@@ -305,9 +331,16 @@ impl World {
         self.histories.iter().map(|(_, history)| history)
     }
 
-    /// Iterates over the unfinished changes of all groups, without visiting the other groups.
+    /// Returns whether a group is known to have no service left. A service that could not be read may belong to any group.
+    pub fn has_vanished(&self, group: &GroupKey) -> bool {
+        let knows_all = self.services_read && self.unreadable.get(&ApiList::Services).is_none_or(|count| *count == 0);
+        knows_all && *group != GroupKey::nodes() && self.members(group).next().is_none()
+    }
+
+    /// Iterates over the unfinished changes of the groups that still exist, without visiting the other groups.
     pub fn unfinished(&self) -> impl Iterator<Item = &ChangeEntry> {
-        self.histories.open().filter_map(GroupHistory::unfinished)
+        let open = self.histories.open().filter_map(GroupHistory::unfinished);
+        open.filter(|entry| !entry.slot.group().is_some_and(|group| self.has_vanished(&group)))
     }
 
     /// Iterates over the changes whose records the rows of existing groups still need.

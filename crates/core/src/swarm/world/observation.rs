@@ -73,6 +73,8 @@ pub enum Observation {
     ChangeSlot(Box<ChangeSlot>),
     /// The current state of one slot whose owner shows no sign of life.
     Silent(Box<ChangeSlot>),
+    /// A slot whose last heartbeat is dated long ago, and whose owner was seen to miss the next one.
+    Overdue(Box<ChangeSlot>),
     /// The result of a lookup of a change's record.
     Record {
         change: ChangeId,
