@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use toml::Spanned;
-use toml::de::{DeString, DeTable, DeValue};
+use toml::de::DeTable;
 
 use super::{PinDoc, PinError, PinScope};
 use crate::plan::finding::{Code, Severity};
 use crate::text::fuzzy::did_you_mean;
+use crate::text::source_text::SourceText;
+use crate::text::toml_entry::TomlEntry;
 
 /// The keys at the top of a document.
 const KEYS: &[&str] =
@@ -27,12 +28,7 @@ const PASSES: usize = 4;
 pub fn read(text: &str) -> PinDoc {
     let mut doc = PinDoc::default();
     if let Some((what, hint)) = other_kind(text) {
-        doc.slip(
-            0..text.find('\n').unwrap_or(text.len()),
-            Code::PinSyntax,
-            format!("this is {what}, not a pin document"),
-            hint,
-        );
+        doc.syntax_error(line_around(text, 0), format!("this is {what}, not a pin document"), hint);
         doc.slips[0].line = 1;
         return doc;
     }
@@ -40,38 +36,13 @@ pub fn read(text: &str) -> PinDoc {
     let (table, errors) = DeTable::parse_recoverable(text);
     for error in errors {
         let at = error.span().unwrap_or(text.len()..text.len());
-        doc.slip(at, Code::PinSyntax, error.message().trim().to_owned(), "");
+        doc.syntax_error(at, error.message().trim().to_owned(), "");
     }
-    let mut unknown = Vec::new();
-    for (key, value) in table.get_ref() {
-        let name: &str = key.get_ref();
-        match (name, value.get_ref()) {
-            ("postgres_version", DeValue::String(version)) => doc.postgres_version = filled(version),
-            ("spock_version", DeValue::String(version)) => doc.spock_version = filled(version),
-            ("postgres_version" | "spock_version", _) => {
-                doc.slip(value.span(), Code::PinSyntax, format!("`{name}` must be a string in quotes"), "");
-            }
-            ("node", DeValue::Table(members)) => doc.section(members, PinScope::Member),
-            ("service", DeValue::Table(services)) => doc.section(services, PinScope::Service),
-            ("node" | "service", _) => {
-                let hint = format!("write `[{name}.NAME]`, and `image = \"…\"` below it");
-                doc.slip(key.span(), Code::PinSyntax, format!("`{name}` must be a section with a name"), &hint);
-            }
-            _ => {
-                if !doc.field(&PinScope::Group, name, value) {
-                    unknown.push((key, value));
-                }
-            }
-        }
-    }
-    for (key, value) in unknown {
-        doc.unknown(&PinScope::Group, key, value);
-    }
+    let source = SourceText::new("", text);
+    doc.read_scope(&PinScope::Group, TomlEntry::all(&source, table.get_ref()));
     doc.slips.sort_by_key(|slip| slip.at.start);
-    let (mut line, mut counted) = (1, 0);
     for slip in &mut doc.slips {
-        line += text.get(counted..slip.at.start).unwrap_or_default().matches('\n').count();
-        (slip.line, counted) = (line, slip.at.start);
+        slip.line = source.place(slip.at.start).line;
     }
     doc
 }
@@ -111,7 +82,7 @@ fn without_bare_keys(text: &str, doc: &mut PinDoc) -> String {
         }
         for line in lines {
             text.replace_range(line.clone(), &" ".repeat(line.len()));
-            doc.slip(line, Code::PinSyntax, "a key without a value: `=` is missing".into(), "");
+            doc.syntax_error(line, "a key without a value: `=` is missing".into(), "");
         }
     }
     text
@@ -131,25 +102,23 @@ fn filled(text: &str) -> Option<String> {
 }
 
 impl PinDoc {
-    fn slip(&mut self, at: Range<usize>, code: Code, message: String, hint: &str) {
+    fn syntax_error(&mut self, at: Range<usize>, message: String, hint: &str) {
+        let code = Code::PinSyntax;
         self.slips.push(PinError { at, line: 0, severity: Severity::Error, code, message, hint: hint.to_owned() });
     }
 
     /// Reports an unknown key, after the known ones beside it were read. It is an error if it may stand for something: it is
     /// nearly a known key, or a section, or in the place of a pin.
-    fn unknown(&mut self, scope: &PinScope, key: &Spanned<DeString<'_>>, value: &Spanned<DeValue<'_>>) {
-        let name: &str = key.get_ref();
+    fn unknown(&mut self, scope: &PinScope, entry: &TomlEntry<'_>) {
+        let name = entry.key;
         let (keys, hint, has_pin) = match scope {
             PinScope::Group => (KEYS, KNOWN, !self.pins.is_empty()),
             _ => (KEYS_IN_SECTION, KNOWN_IN_SECTION, self.pins.contains_key(scope)),
         };
-        let is_section = match value.get_ref() {
-            DeValue::Array(items) => items.iter().any(|item| item.get_ref().is_table()),
-            other => other.is_table(),
-        };
+        let is_section = entry.items().iter().any(|item| item.value.is_table());
         let meant = did_you_mean(name, keys.iter().copied());
         self.slips.push(PinError {
-            at: key.span(),
+            at: entry.key_span.clone(),
             line: 0,
             severity: if meant.is_some() || is_section || !has_pin { Severity::Error } else { Severity::Warning },
             code: Code::PinUnknown,
@@ -158,45 +127,46 @@ impl PinDoc {
         });
     }
 
-    fn section(&mut self, table: &DeTable<'_>, make: fn(String) -> PinScope) {
-        for (name, value) in table {
-            let key = make(name.get_ref().to_string());
-            self.headers.insert(key.clone(), name.span());
-            let DeValue::Table(inner) = value.get_ref() else {
-                self.slip(
-                    value.span(),
-                    Code::PinSyntax,
-                    format!("`{}` must be a section with an `image`", name.get_ref()),
-                    "",
-                );
-                continue;
-            };
-            let unknown: Vec<_> =
-                inner.iter().filter(|(field, value)| !self.field(&key, field.get_ref(), value)).collect();
-            for (field, value) in unknown {
-                self.unknown(&key, field, value);
+    fn read_sections(&mut self, entry: TomlEntry<'_>, scope_of: fn(String) -> PinScope) {
+        let Some(sections) = entry.entries() else {
+            let hint = format!("write `[{}.NAME]`, and `image = \"…\"` below it", entry.key);
+            return self.syntax_error(entry.key_span, format!("`{}` must be a section with a name", entry.key), &hint);
+        };
+        for section in sections {
+            let name = section.key;
+            let scope = scope_of(name.to_owned());
+            self.headers.insert(scope.clone(), section.key_span.clone());
+            match section.entries() {
+                Some(entries) => self.read_scope(&scope, entries),
+                None => self.syntax_error(section.span, format!("`{name}` must be a section with an `image`"), ""),
             }
         }
     }
 
-    /// Reads a key that is valid at the top and in every section. Returns `false` for any other key.
-    fn field(&mut self, key: &PinScope, name: &str, value: &Spanned<DeValue<'_>>) -> bool {
-        match (name, value.get_ref()) {
-            ("image", DeValue::String(image)) => {
-                self.place.insert(key.clone(), value.span());
-                self.pins.extend(filled(image).map(|image| (key.clone(), image)));
+    fn read_scope(&mut self, scope: &PinScope, entries: Vec<TomlEntry<'_>>) {
+        let keys = if *scope == PinScope::Group { KEYS } else { KEYS_IN_SECTION };
+        let (known, unknown): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| keys.contains(&entry.key));
+        for entry in known {
+            match (entry.key, entry.value.as_str()) {
+                ("node", _) => self.read_sections(entry, PinScope::Member),
+                ("service", _) => self.read_sections(entry, PinScope::Service),
+                ("floating", _) => match entry.value.as_bool() {
+                    Some(floating) => self.rules.entry(scope.clone()).or_default().floating = Some(floating),
+                    None => self.syntax_error(entry.span, "`floating` must be true or false".into(), ""),
+                },
+                ("image", Some(image)) => {
+                    self.place.insert(scope.clone(), entry.span);
+                    self.pins.extend(filled(image).map(|image| (scope.clone(), image)));
+                }
+                ("base", Some(base)) => self.rules.entry(scope.clone()).or_default().base = filled(base),
+                ("contract", Some(name)) => self.rules.entry(scope.clone()).or_default().contract = filled(name),
+                ("postgres_version", Some(version)) => self.postgres_version = filled(version),
+                ("spock_version", Some(version)) => self.spock_version = filled(version),
+                (key, _) => self.syntax_error(entry.span, format!("`{key}` must be a string in quotes"), ""),
             }
-            ("base", DeValue::String(base)) => self.rules.entry(key.clone()).or_default().base = filled(base),
-            ("contract", DeValue::String(name)) => self.rules.entry(key.clone()).or_default().contract = filled(name),
-            ("floating", DeValue::Boolean(floating)) => {
-                self.rules.entry(key.clone()).or_default().floating = Some(*floating);
-            }
-            ("image" | "base" | "contract", _) => {
-                self.slip(value.span(), Code::PinSyntax, format!("`{name}` must be a string in quotes"), "");
-            }
-            ("floating", _) => self.slip(value.span(), Code::PinSyntax, "`floating` must be true or false".into(), ""),
-            _ => return false,
         }
-        true
+        for entry in &unknown {
+            self.unknown(scope, entry);
+        }
     }
 }

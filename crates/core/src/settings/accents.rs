@@ -1,8 +1,8 @@
 //! The `[[accent]]` tables: how the header shows clusters, so that production looks like production.
 
-use super::source_text::{ConfigWarning, SourceText, TomlEntry};
-use super::{one_of, string, tables, unknown_key};
 use crate::image::contract::Glob;
+use crate::text::source_text::ConfigWarning;
+use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["cluster", "color", "word"];
 /// The colour of an accent: one of the tints that every theme has.
@@ -42,36 +42,19 @@ impl ClusterAccent {
     }
 }
 
-/// Reads the tables; one with a mistake is left out.
-pub(super) fn read(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Vec<ClusterAccent> {
-    let all = tables(text, entry, warnings);
-    all.iter().filter_map(|one| accent(text, one, warnings).map_err(|warning| warnings.push(warning)).ok()).collect()
-}
-
-fn accent(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Result<ClusterAccent, ConfigWarning> {
+pub(super) fn read(entry: &TomlEntry<'_>, warnings: &mut Vec<ConfigWarning>) -> Result<ClusterAccent, ConfigWarning> {
     let (mut cluster, mut color, mut word) = (None, AccentColor::Red, String::new());
-    for part in entry.table(text)? {
+    for part in entry.table()? {
         match part.key {
-            "cluster" => {
-                let name = string(text, &part)?;
-                cluster = Some(Glob::text(&name).map_err(|(_, why)| text.warning(&part.span, why, None))?);
-            }
+            "cluster" => cluster = Some(Glob::text(&part.string()?).map_err(|(_, why)| part.warning(why))?),
             "color" => {
-                let name = one_of(text, &part, &COLORS.map(|(name, _)| name))?;
+                let name = part.one_of(&COLORS.map(|(name, _)| name))?;
                 color = COLORS.iter().find(|(known, _)| *known == name).map_or(color, |(_, color)| *color);
             }
-            "word" => word = string(text, &part)?,
-            _ => warnings.push(unknown_key(text, &part, &KEYS)),
+            "word" => word = part.string()?,
+            _ => warnings.push(part.unknown("key", KEYS)),
         }
     }
-    let missing = || text.warning(&entry.span, "this accent names no `cluster`, so pinnace ignores it", None);
-    Ok(ClusterAccent { cluster: cluster.ok_or_else(missing)?, color, word })
+    let cluster = cluster.ok_or_else(|| entry.warning("this accent names no `cluster`, so pinnace ignores it"))?;
+    Ok(ClusterAccent { cluster, color, word })
 }

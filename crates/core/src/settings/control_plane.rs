@@ -1,7 +1,8 @@
 //! `[[control_plane]]`: how pgEdge's control plane of a cluster is reached.
 
-use super::source_text::{ConfigWarning, SourceText, TomlEntry};
-use super::{Settings, one_of, read_each, string, tables, unknown_key};
+use super::Settings;
+use crate::text::source_text::ConfigWarning;
+use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 7] = ["cluster", "url", "ca", "cert", "key", "via", "specs"];
 
@@ -36,41 +37,40 @@ impl Settings {
     }
 }
 
-/// Reads the tables. One with a mistake is left out: without its `cluster`, it would hold for all.
-pub(super) fn read(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Vec<ControlPlaneSettings> {
-    read_each(text, &tables(text, entry, warnings), table, warnings)
-}
-
-fn table(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ControlPlaneSettings, ConfigWarning> {
+/// Any mistake fails the whole table: without its `cluster`, it would apply to all.
+pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ControlPlaneSettings, ConfigWarning> {
     let mut settings = ControlPlaneSettings::default();
-    for part in entry.table(text)? {
-        let checked = |is_good: fn(&str) -> bool, wanted: &str| {
-            let mistake = || text.warning(&part.span, format!("`{}` is not {wanted}", part.key), None);
-            Some(string(text, &part)?).filter(|value| is_good(value)).map(Some).ok_or_else(mistake)
-        };
-        let path = || checked(|path| path.starts_with('/'), "an absolute path");
+    for part in entry.table()? {
         match part.key {
-            "cluster" => settings.cluster = Some(string(text, &part)?),
-            "url" => settings.url = checked(is_url, "an address such as `https://host:3000`, without a login")?,
-            "ca" => settings.ca = path()?,
-            "cert" => settings.cert = path()?,
-            "key" => settings.key = path()?,
-            "specs" => settings.specs = path()?,
-            "via" => settings.is_default = one_of(text, &part, &["direct", "control-plane"])? != "direct",
-            _ => return Err(unknown_key(text, &part, &KEYS)),
+            "cluster" => settings.cluster = Some(part.string()?),
+            "url" => settings.url = Some(url(&part)?),
+            "ca" => settings.ca = Some(absolute_path(&part)?),
+            "cert" => settings.cert = Some(absolute_path(&part)?),
+            "key" => settings.key = Some(absolute_path(&part)?),
+            "specs" => settings.specs = Some(absolute_path(&part)?),
+            "via" => settings.is_default = part.one_of(&["direct", "control-plane"])? != "direct",
+            _ => return Err(part.unknown("key", KEYS)),
         }
     }
     if settings.cert.is_some() != settings.key.is_some() {
-        return Err(text.warning(&entry.span, "a client certificate needs both `cert` and `key`", None));
+        return Err(entry.warning("a client certificate needs both `cert` and `key`"));
     }
     Ok(settings)
 }
 
-fn is_url(text: &str) -> bool {
-    let rest = text.strip_prefix("http://").or_else(|| text.strip_prefix("https://"));
-    rest.is_some_and(|rest| !rest.is_empty() && !rest.contains([' ', '@', '?', '#']))
+fn absolute_path(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
+    let path = entry.string()?;
+    if path.starts_with('/') {
+        Ok(path)
+    } else {
+        Err(entry.warning(format!("`{}` is not an absolute path", entry.key)))
+    }
+}
+
+fn url(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
+    let url = entry.string()?;
+    match url.split_once("://") {
+        Some(("http" | "https", rest)) if !rest.is_empty() && !rest.contains([' ', '@', '?', '#']) => Ok(url),
+        _ => Err(entry.warning("`url` is not an address such as `https://host:3000`, without a login")),
+    }
 }

@@ -3,11 +3,12 @@
 
 use toml::de::DeValue;
 
-use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
-use super::{ClusterSettings, Mistakes, Settings, boolean, read_each, string, tables, unknown_key};
+use super::{ClusterSettings, Settings};
 use crate::image::contract::Glob;
 use crate::plan::check::first_names;
 use crate::text::fuzzy::nearest;
+use crate::text::source_text::{ConfigPosition, ConfigWarning};
+use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 
@@ -73,25 +74,20 @@ impl Settings {
     }
 }
 
-/// Reads the tables. Every mistake in one locks.
-pub(super) fn read(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, mistakes: &mut Mistakes) -> Vec<ClusterGuard> {
-    read_each(text, &tables(text, entry, &mut mistakes.other), guard, &mut mistakes.locking)
-}
-
-fn guard(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ClusterGuard, ConfigWarning> {
+pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ClusterGuard, ConfigWarning> {
     let (mut cluster, mut read_only, mut protected) = (None, None, None);
-    for part in entry.table(text)? {
+    for part in entry.table()? {
         match part.key {
             "cluster" => {
-                let pattern = Glob::text(&string(text, &part)?).map_err(|(_, why)| text.warning(&part.span, why, None));
-                cluster = Some((pattern?, text.place(part.span.start)));
+                let pattern = Glob::text(&part.string()?).map_err(|(_, why)| part.warning(why));
+                cluster = Some((pattern?, part.text.place(part.span.start)));
             }
-            "read_only" => read_only = Some(boolean(text, &part)?),
-            "protected" => protected = Some(boolean(text, &part)?),
-            _ => return Err(unknown_key(text, &part, &KEYS)),
+            "read_only" => read_only = Some(part.boolean()?),
+            "protected" => protected = Some(part.boolean()?),
+            _ => return Err(part.unknown("key", KEYS)),
         }
     }
-    let incomplete = |message, hint: &str| text.warning(&entry.span, message, Some(hint.to_owned()));
+    let incomplete = |message, hint: &str| entry.warning(message).with_hint(hint);
     let Some((cluster, at)) = cluster else {
         return Err(incomplete("this guard names no `cluster`", "add a name, or `cluster = \"*\"` for all clusters"));
     };
@@ -103,33 +99,28 @@ fn guard(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<ClusterGuar
 
 /// Finds what looks like a guard in a top-level entry that cannot be one: a misspelled key or section, or a guard's key in
 /// another table.
-pub(super) fn stray(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Option<ConfigWarning> {
+pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     let is_misspelled = match nearest(entry.key, super::KEYS) {
         Some(meant) => ["read_only", "cluster", "guard"].contains(&meant),
         None => mentions_guard(entry.key) && nearest(entry.key, OPTIONS).is_none(),
     };
-    if is_misspelled { Some(unknown_key(text, entry, &super::KEYS)) } else { misplaced(text, entry) }
+    if is_misspelled { Some(entry.unknown("key", super::KEYS)) } else { misplaced(entry) }
 }
 
 /// Finds the first key at any depth of an entry that is meant to forbid changes.
-fn misplaced(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Option<ConfigWarning> {
+fn misplaced(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     let inner = match entry.value {
         DeValue::Boolean(false) => return None,
         // Texts are left out: a key of `[bases]` may be any name.
         _ if nearest(entry.key, OPTIONS).is_some() || (!entry.value.is_str() && mentions_guard(entry.key)) => {
             let hint =
                 "write `read_only` or `protected` in a `[[cluster]]` or a `[[guard]]`, or `read_only` above all tables";
-            return Some(text.warning(
-                &entry.key_span,
-                format!("`{}` guards nothing here", entry.key),
-                Some(hint.to_owned()),
-            ));
+            return Some(entry.key_warning(format!("`{}` guards nothing here", entry.key)).with_hint(hint));
         }
-        DeValue::Table(table) => in_order(table),
-        DeValue::Array(_) => tables(text, entry, &mut Vec::new()),
-        _ => return None,
+        DeValue::Array(_) => entry.items(),
+        _ => entry.entries()?,
     };
-    inner.iter().find_map(|part| misplaced(text, part))
+    inner.iter().find_map(misplaced)
 }
 
 /// Returns whether a key has a word of the guards in it, as `readOnlyMode` and `protected_clusters` do.

@@ -1,9 +1,9 @@
 //! The `[manifest]` table: the source of the version manifest.
 
-use super::source_text::{ConfigWarning, SourceText, TomlEntry};
-use super::{string, unknown_key};
 use crate::image::ImageRef;
 use crate::image::registry::REPOSITORY_HOST;
+use crate::text::source_text::ConfigWarning;
+use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 
@@ -32,28 +32,27 @@ impl Default for VersionManifestSettings {
 
 /// Reads the table. If it has a file and a URL, the file is used.
 pub(super) fn read(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
+    entry: &TomlEntry<'_>,
     warnings: &mut Vec<ConfigWarning>,
 ) -> Result<VersionManifestSettings, ConfigWarning> {
     let mut manifest = VersionManifestSettings::default();
     let (mut file, mut url) = (None, None);
-    for part in entry.table(text)? {
+    for part in entry.table()? {
         let result = match part.key {
-            "file" => string(text, &part).map(|value| file = Some(value)),
-            "url" => string(text, &part).map(|value| {
+            "file" => part.string().map(|value| file = Some(value)),
+            "url" => part.string().map(|value| {
                 // A wrong URL is used nevertheless: the compiled-in list would not be what the user asked for.
-                warnings.extend(odd(&value).map(|(message, hint)| text.warning(&part.span, message, hint)));
+                warnings.extend(url_mistake(&part, &value));
                 url = Some(value);
             }),
-            "image_repository_host" => repository_host(text, &part).map(|host| manifest.image_repository_host = host),
-            _ => Err(unknown_key(text, &part, &KEYS)),
+            "image_repository_host" => repository_host(&part).map(|host| manifest.image_repository_host = host),
+            _ => Err(part.unknown("key", KEYS)),
         };
         warnings.extend(result.err());
     }
     if file.is_some() && url.is_some() {
-        let hint = Some("remove one of the two".to_owned());
-        warnings.push(text.warning(&entry.key_span, "the manifest has a file and a url; pinnace uses the file", hint));
+        let hint = "remove one of the two";
+        warnings.push(entry.key_warning("the manifest has a file and a url; pinnace uses the file").with_hint(hint));
     }
     manifest.source = match (file, url) {
         (Some(file), _) => VersionManifestSource::File(file),
@@ -63,33 +62,31 @@ pub(super) fn read(
     Ok(manifest)
 }
 
-fn repository_host(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, ConfigWarning> {
-    let host = string(text, entry)?.trim_end_matches('/').to_owned();
-    let hint = || Some("write it like `ghcr.io/pgedge`".to_owned());
+fn repository_host(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
+    let host = entry.string()?.trim_end_matches('/').to_owned();
+    let hint = "write it like `ghcr.io/pgedge`";
     ImageRef::parse(&format!("{host}/image"))
-        .map_err(|error| text.warning(&entry.span, format!("`{}`: {error}", entry.key), hint()))?;
+        .map_err(|error| entry.warning(format!("`{}`: {error}", entry.key)).with_hint(hint))?;
     Ok(host)
 }
 
-/// Returns the problem with a URL, and a hint, if there is one.
-fn odd(url: &str) -> Option<(&'static str, Option<String>)> {
+fn url_mistake(entry: &TomlEntry<'_>, url: &str) -> Option<ConfigWarning> {
     let Some(rest) = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")) else {
-        return Some(("a url must begin with https:// or http://", None));
+        return Some(entry.warning("a url must begin with https:// or http://"));
     };
     let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
     if host.is_empty() {
-        return Some(("the url has no host", None));
+        return Some(entry.warning("the url has no host"));
     }
     // The URL is shown wherever the manifest is described, and credentials are never sent.
-    host.contains('@').then(|| {
-        ("the url contains credentials, which messages may show", Some("serve the manifest without a login".to_owned()))
-    })
+    let hint = "serve the manifest without a login";
+    host.contains('@').then(|| entry.warning("the url contains credentials, which messages may show").with_hint(hint))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::settings::{AvailableNames, Settings};
+    use crate::settings::{AvailableNames, Settings, SourceText};
 
     fn parse(text: &str) -> (VersionManifestSettings, Vec<String>) {
         let (settings, warnings) = Settings::parse(SourceText::new("c", text), &AvailableNames::default());

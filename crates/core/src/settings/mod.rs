@@ -8,7 +8,6 @@ mod accents;
 mod control_plane;
 mod guards;
 mod manifest;
-pub mod source_text;
 mod trust;
 
 use std::collections::BTreeMap;
@@ -20,13 +19,13 @@ pub use self::accents::{AccentColor, ClusterAccent};
 pub use self::control_plane::ControlPlaneSettings;
 pub use self::guards::{ClusterGuard, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
-pub use self::source_text::{ConfigWarning, SourceText};
-use self::source_text::{TomlEntry, WARNINGS, in_order};
 use crate::change::{ExecutionPolicy, OnFailure};
 use crate::image::ImageRef;
 use crate::swarm::{GroupKey, GroupKind};
-use crate::text::fuzzy::did_you_mean;
 use crate::text::sanitize::quoted;
+use crate::text::source_text::WARNINGS;
+pub use crate::text::source_text::{ConfigWarning, SourceText};
+use crate::text::toml_entry::{TomlEntry, keep, read_each};
 
 /// The default of [`Settings::settle_seconds`].
 const SETTLE_SECONDS: u32 = 10;
@@ -201,13 +200,13 @@ impl Settings {
         syntax_errors.sort();
         syntax_errors.dedup_by_key(|error| error.line);
         let (mut settings, mut mistakes) = (Self::default(), Mistakes::default());
-        for entry in in_order(&table) {
+        for entry in TomlEntry::all(&text, &table) {
             if !["read_only", "cluster", "guard"].contains(&entry.key) && mistakes.locking.len() < WARNINGS {
-                mistakes.locking.extend(guards::stray(&text, &entry));
+                mistakes.locking.extend(guards::stray(&entry));
             }
             // Finding the line of each of thousands of unknown keys would take seconds.
             if KEYS.contains(&entry.key) || mistakes.other.len() < WARNINGS {
-                let result = settings.set(&text, &entry, names, &mut mistakes);
+                let result = settings.set(&entry, names, &mut mistakes);
                 mistakes.other.extend(result.err());
             }
         }
@@ -241,59 +240,60 @@ impl Settings {
 
     fn set(
         &mut self,
-        text: &SourceText<'_>,
-        entry: &TomlEntry<'_, '_>,
+        entry: &TomlEntry<'_>,
         names: &AvailableNames<'_>,
         mistakes: &mut Mistakes,
     ) -> Result<(), ConfigWarning> {
+        let Mistakes { locking, other } = mistakes;
         match entry.key {
-            "theme" => self.theme = one_of(text, entry, &names.themes)?,
-            "keymap" => self.keymap = one_of(text, entry, &names.keymaps)?,
-            "ascii" => self.ascii = boolean(text, entry)?,
-            "read_only" => mistakes.locking.extend(boolean(text, entry).map(|value| self.read_only = value).err()),
-            "settle_seconds" => self.settle_seconds = seconds(text, entry, 0)?,
-            "stuck_seconds" => self.stuck_seconds = seconds(text, entry, 1)?,
-            "probe_image" => self.probe_image = string(text, entry)?,
+            "theme" => self.theme = entry.one_of(&names.themes)?,
+            "keymap" => self.keymap = entry.one_of(&names.keymaps)?,
+            "ascii" => self.ascii = entry.boolean()?,
+            "read_only" => self.read_only = keep(entry.boolean(), locking) == Some(true),
+            "settle_seconds" => self.settle_seconds = seconds(entry, 0)?,
+            "stuck_seconds" => self.stuck_seconds = seconds(entry, 1)?,
+            "probe_image" => self.probe_image = entry.string()?,
             "journal" => {
-                let disk = one_of(text, entry, &["swarm", "disk"])? == "disk";
+                let disk = entry.one_of(&["swarm", "disk"])? == "disk";
                 self.journal = if disk { JournalStore::Disk } else { JournalStore::Swarm };
             }
             "notify" => {
-                self.notify = match one_of(text, entry, &["bell", "desktop", "osc777", "none"])?.as_str() {
+                self.notify = match entry.one_of(&["bell", "desktop", "osc777", "none"])?.as_str() {
                     "none" => NotificationKind::None,
                     "desktop" => NotificationKind::Desktop,
                     "osc777" => NotificationKind::Osc777,
                     _ => NotificationKind::Bell,
                 };
             }
-            "title" => self.title = boolean(text, entry)?,
-            "mouse" => self.mouse = boolean(text, entry)?,
-            "accent" => self.accents = accents::read(text, entry, &mut mistakes.other),
-            "bases" => self.bases = read_each(text, &entry.table(text)?, base, &mut mistakes.other),
-            "manifest" => self.manifest = manifest::read(text, entry, &mut mistakes.other)?,
-            "control_plane" => self.control_planes = control_plane::read(text, entry, &mut mistakes.other),
-            "trust" => self.trust = trust::read(text, entry, &mut mistakes.locking),
-            "tag_patterns" => {
-                self.tag_patterns = read_each(text, &entry.table(text)?, tag_pattern, &mut mistakes.other);
+            "title" => self.title = entry.boolean()?,
+            "mouse" => self.mouse = entry.boolean()?,
+            "accent" => {
+                for table in entry.tables(other) {
+                    self.accents.extend(keep(accents::read(&table, other), other));
+                }
             }
-            "guard" => self.guards = guards::read(text, entry, mistakes),
-            "cluster" => self.clusters(text, entry, mistakes),
+            "bases" => self.bases.extend(read_each(&entry.table()?, base, other)),
+            "manifest" => self.manifest = manifest::read(entry, other)?,
+            "control_plane" => self.control_planes = read_each(&entry.tables(other), control_plane::read, other),
+            // A lost rule would let any image pass.
+            "trust" => self.trust = read_each(&entry.tables(locking), trust::read, locking),
+            "tag_patterns" => self.tag_patterns.extend(read_each(&entry.table()?, tag_pattern, other)),
+            "guard" => self.guards = read_each(&entry.tables(other), guards::read, locking),
+            "cluster" => self.clusters(entry, mistakes),
             // It may be a rule of trust.
-            key if strsim::osa_distance(&key.to_lowercase(), "trust") <= 2 => {
-                mistakes.locking.push(unknown_key(text, entry, &KEYS));
-            }
-            _ => return Err(unknown_key(text, entry, &KEYS)),
+            key if strsim::osa_distance(&key.to_lowercase(), "trust") <= 2 => locking.push(entry.unknown("key", KEYS)),
+            _ => return Err(entry.unknown("key", KEYS)),
         }
         Ok(())
     }
 
     /// Reads the clusters. Every mistake locks: guards find their cluster by its name, address and swarm.
-    fn clusters(&mut self, text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, mistakes: &mut Mistakes) {
-        for one in tables(text, entry, &mut mistakes.other) {
-            match cluster(text, &one, &mut mistakes.locking) {
+    fn clusters(&mut self, entry: &TomlEntry<'_>, mistakes: &mut Mistakes) {
+        for one in entry.tables(&mut mistakes.other) {
+            match cluster(&one, &mut mistakes.locking) {
                 Ok(cluster) if self.clusters.iter().any(|known| known.name == cluster.name) => {
                     let message = format!("cluster `{}` is defined twice; pinnace uses the first", cluster.name);
-                    mistakes.locking.push(text.warning(&one.span, message, None));
+                    mistakes.locking.push(one.warning(message));
                 }
                 Ok(cluster) => self.clusters.push(cluster),
                 Err(warning) => mistakes.locking.push(warning),
@@ -326,49 +326,27 @@ pub fn cluster_option(name: &str, has_local_journal: bool) -> String {
     format!("{cluster}{journal}")
 }
 
-/// Returns the tables of an array; a single table is accepted with a warning.
-fn tables<'e, 't>(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'e, 't>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Vec<TomlEntry<'e, 't>> {
-    let one = |value, span| TomlEntry { key: entry.key, key_span: entry.key_span.clone(), value, span };
-    if let DeValue::Array(items) = entry.value {
-        return items.iter().map(|item| one(item.get_ref(), item.span())).collect();
-    }
-    if let DeValue::Table(_) = entry.value {
-        let message = format!("`[{0}]` should be `[[{0}]]`", entry.key);
-        warnings.push(text.warning(&entry.key_span, message, None));
-    }
-    vec![one(entry.value, entry.span.clone())]
-}
-
-fn cluster(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> Result<ClusterSettings, ConfigWarning> {
+fn cluster(entry: &TomlEntry<'_>, warnings: &mut Vec<ConfigWarning>) -> Result<ClusterSettings, ConfigWarning> {
     let (mut name, mut host, mut context, mut swarm) = (None, None, None, None);
     let (mut read_only, mut protected) = (false, false);
-    for part in entry.table(text)? {
-        let result = match part.key {
-            "name" => string(text, &part).map(|value| name = Some(value)),
-            "host" => strings(text, &part).map(|value| host = Some(value)),
-            "context" => string(text, &part).map(|value| context = Some(value)),
-            "swarm" => swarm_id(text, &part).map(|value| swarm = Some(value)),
-            "read_only" => boolean(text, &part).map(|value| read_only = value),
-            "protected" => boolean(text, &part).map(|value| protected = value),
-            _ => Err(unknown_key(text, &part, &CLUSTER_KEYS)),
-        };
-        warnings.extend(result.err());
+    for part in entry.table()? {
+        match part.key {
+            "name" => name = keep(part.string(), warnings),
+            "host" => host = keep(part.strings(), warnings),
+            "context" => context = keep(part.string(), warnings),
+            "swarm" => swarm = keep(swarm_id(&part), warnings),
+            "read_only" => read_only = keep(part.boolean(), warnings) == Some(true),
+            "protected" => protected = keep(part.boolean(), warnings) == Some(true),
+            _ => warnings.push(part.unknown("key", CLUSTER_KEYS)),
+        }
     }
     let Some(name) = name else {
-        return Err(text.warning(&entry.span, "this cluster has no name, so pinnace ignores it", None));
+        return Err(entry.warning("this cluster has no name, so pinnace ignores it"));
     };
     let reach = match (host, context) {
         (Some(_), Some(_)) => {
             let message = format!("cluster `{name}` has both a host and a context, so pinnace ignores it");
-            return Err(text.warning(&entry.span, message, Some("keep one of the two".to_owned())));
+            return Err(entry.warning(message).with_hint("keep one of the two"));
         }
         (Some(hosts), None) => EndpointSetting::Hosts(hosts),
         (None, Some(context)) => EndpointSetting::Context(context),
@@ -379,19 +357,19 @@ fn cluster(
 
 /// Reads an entry of `[bases]`, the base images of images that do not name theirs.
 /// A key is a repository as references write it, a value is the reference of its base image.
-fn base(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<(String, String), ConfigWarning> {
-    let base = string(text, entry)?;
-    ImageRef::parse(&base).map_err(|error| text.warning(&entry.span, format!("`{base}`: {error}"), None))?;
+fn base(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
+    let base = entry.string()?;
+    ImageRef::parse(&base).map_err(|error| entry.warning(format!("`{base}`: {error}")))?;
     Ok((entry.key.to_owned(), base))
 }
 
-fn tag_pattern(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<(String, String), ConfigWarning> {
-    let no_repository = || text.warning(&entry.key_span, format!("`{}` is no repository", entry.key), None);
-    let repository = repository(entry.key).ok_or_else(no_repository)?;
-    let pattern = string(text, entry)?;
-    let hint = || Some(r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'".to_owned());
+fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning> {
+    let repository =
+        repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is no repository", entry.key)))?;
+    let pattern = entry.string()?;
+    let hint = r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'";
     crate::image::release::whole_tag(&pattern)
-        .map_err(|why| text.warning(&entry.span, format!("the pattern cannot be used: {why}"), hint()))?;
+        .map_err(|why| entry.warning(format!("the pattern cannot be used: {why}")).with_hint(hint))?;
     Ok((repository, pattern))
 }
 
@@ -401,73 +379,24 @@ fn repository(name: &str) -> Option<String> {
     Some(image.canonical_repository())
 }
 
-/// Reads each entry; one with a mistake is left out.
-fn read_each<T, C: FromIterator<T>>(
-    text: &SourceText<'_>,
-    entries: &[TomlEntry<'_, '_>],
-    read: fn(&SourceText<'_>, &TomlEntry<'_, '_>) -> Result<T, ConfigWarning>,
-    warnings: &mut Vec<ConfigWarning>,
-) -> C {
-    entries.iter().filter_map(|one| read(text, one).map_err(|warning| warnings.push(warning)).ok()).collect()
-}
-
-fn unknown_key(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, known: &[&'static str]) -> ConfigWarning {
-    let message = format!("unknown key `{}`", entry.key);
-    text.warning(&entry.key_span, message, did_you_mean(entry.key, known.iter().copied()))
-}
-
-fn string(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, ConfigWarning> {
-    match entry.value {
-        DeValue::String(value) if !value.trim().is_empty() => Ok(value.trim().to_owned()),
-        DeValue::String(_) => Err(text.warning(&entry.span, format!("`{}` is empty", entry.key), None)),
-        _ => Err(entry.mistyped(text, "a string")),
-    }
-}
-
 /// Reads the id of a swarm. A part of one would match no swarm.
-fn swarm_id(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<String, ConfigWarning> {
-    let hint = || Some("copy all 25 characters of the ClusterID that `docker info` prints".to_owned());
-    let id = Some(string(text, entry)?).filter(|id| id.len() == 25);
-    id.ok_or_else(|| text.warning(&entry.span, "`swarm` is not the id of a swarm".to_owned(), hint()))
-}
-
-/// Reads a string, or a list of strings that is not empty.
-fn strings(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<Vec<String>, ConfigWarning> {
-    let DeValue::Array(items) = entry.value else { return string(text, entry).map(|one| vec![one]) };
-    let one = |item: &toml::Spanned<DeValue<'_>>| {
-        let (key, key_span) = (entry.key, entry.key_span.clone());
-        string(text, &TomlEntry { key, key_span, value: item.get_ref(), span: item.span() })
-    };
-    let all = items.iter().map(one).collect::<Result<Vec<_>, _>>()?;
-    if all.is_empty() { Err(text.warning(&entry.span, format!("`{}` is empty", entry.key), None)) } else { Ok(all) }
-}
-
-fn one_of(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, names: &[&str]) -> Result<String, ConfigWarning> {
-    let name = string(text, entry)?;
-    if names.contains(&name.as_str()) {
-        return Ok(name);
+fn swarm_id(entry: &TomlEntry<'_>) -> Result<String, ConfigWarning> {
+    let id = entry.string()?;
+    if id.len() != 25 {
+        let hint = "copy all 25 characters of the ClusterID that `docker info` prints";
+        return Err(entry.warning("`swarm` is not the id of a swarm").with_hint(hint));
     }
-    let hint = did_you_mean(&name, names.iter().copied());
-    let hint = hint.or_else(|| Some(format!("choose one of: {}", names.join(", "))));
-    Err(text.warning(&entry.span, format!("unknown {} `{name}`", entry.key), hint))
+    Ok(id)
 }
 
-fn boolean(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<bool, ConfigWarning> {
-    match entry.value {
-        DeValue::Boolean(value) => Ok(*value),
-        _ => Err(entry.mistyped(text, "true or false")),
-    }
-}
-
-fn seconds(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>, least: u32) -> Result<u32, ConfigWarning> {
+fn seconds(entry: &TomlEntry<'_>, least: u32) -> Result<u32, ConfigWarning> {
     let DeValue::Integer(number) = entry.value else {
-        return Err(entry.mistyped(text, "a whole number"));
+        return Err(entry.mistyped("a whole number"));
     };
     let value = u32::from_str_radix(number.as_str(), number.radix()).ok();
-    value.filter(|value| (least..=LONGEST_SECONDS).contains(value)).ok_or_else(|| {
-        let message = format!("`{}` should be from {least} to {LONGEST_SECONDS}", entry.key);
-        text.warning(&entry.span, message, None)
-    })
+    value
+        .filter(|value| (least..=LONGEST_SECONDS).contains(value))
+        .ok_or_else(|| entry.warning(format!("`{}` should be from {least} to {LONGEST_SECONDS}", entry.key)))
 }
 
 #[cfg(test)]

@@ -2,44 +2,35 @@
 
 use std::path::Path;
 
-use super::source_text::{ConfigWarning, SourceText, TomlEntry};
-use super::{read_each, repository, string, strings, tables, unknown_key};
+use super::repository;
 use crate::image::registry::signature::{Signer, TrustRule};
+use crate::text::source_text::ConfigWarning;
+use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 5] = ["repositories", "key", "identity", "issuer", "root"];
 
-/// Reads the rules. Each mistake goes to `locking`: a lost rule would let any image pass.
-pub(super) fn read(
-    text: &SourceText<'_>,
-    entry: &TomlEntry<'_, '_>,
-    locking: &mut Vec<ConfigWarning>,
-) -> Vec<TrustRule> {
-    read_each(text, &tables(text, entry, locking), rule, locking)
-}
-
-fn rule(text: &SourceText<'_>, entry: &TomlEntry<'_, '_>) -> Result<TrustRule, ConfigWarning> {
+pub(super) fn read(entry: &TomlEntry<'_>) -> Result<TrustRule, ConfigWarning> {
     let (mut repositories, mut key, mut identity, mut issuer, mut root) = (Vec::new(), None, None, None, None);
-    for part in entry.table(text)? {
-        let folder = Path::new(text.file).parent().unwrap_or(Path::new(""));
-        let path = || string(text, &part).map(|file| Some(folder.join(file).display().to_string()));
+    for part in entry.table()? {
+        let folder = Path::new(entry.text.file).parent().unwrap_or(Path::new(""));
+        let path = || part.string().map(|file| Some(folder.join(file).display().to_string()));
         match part.key {
             "repositories" => {
-                let mistake = |name: &str| {
-                    let hint = "write it without a tag, as `ghcr.io/acme/api`, or its beginning and `*`".to_owned();
-                    text.warning(&part.span, format!("`{name}` is no repository"), Some(hint))
-                };
-                let names = strings(text, &part)?.into_iter();
-                repositories =
-                    names.map(|name| canonical(&name).ok_or_else(|| mistake(&name))).collect::<Result<_, _>>()?;
+                let hint = "write it without a tag, as `ghcr.io/acme/api`, or its beginning and `*`";
+                for name in part.strings()? {
+                    let repository = canonical(&name)
+                        .ok_or_else(|| part.warning(format!("`{name}` is no repository")).with_hint(hint))?;
+                    repositories.push(repository);
+                }
             }
             "key" => key = path()?,
             "root" => root = path()?,
-            "identity" => identity = Some(string(text, &part)?),
-            "issuer" => issuer = Some(string(text, &part)?),
-            _ => return Err(unknown_key(text, &part, &KEYS)),
+            "identity" => identity = Some(part.string()?),
+            "issuer" => issuer = Some(part.string()?),
+            _ => return Err(part.unknown("key", KEYS)),
         }
     }
-    let mistake = |message: &str| Err(text.warning(&entry.span, message, None));
+    let mistake = |message: &str| Err(entry.warning(message));
     let signer = match (key, identity, issuer) {
         _ if repositories.is_empty() => return mistake("a rule of trust needs `repositories`"),
         (Some(file), None, None) => Signer::Key(file),

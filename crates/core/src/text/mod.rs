@@ -7,3 +7,5 @@ pub mod redacted;
 pub mod sanitize;
 pub mod saved_text;
 pub mod size;
+pub mod source_text;
+pub mod toml_entry;

@@ -1,9 +1,9 @@
 //! Inheritance of files: the chain from a named keymap or theme down to its root.
 
-use toml::de::{DeTable, DeValue};
+use toml::de::DeTable;
 
-use super::source_text::{ConfigWarning, SourceText, TomlEntry, in_order};
-use pinnace_core::text::fuzzy::did_you_mean;
+use super::source_text::{ConfigWarning, SourceText};
+use pinnace_core::text::toml_entry::TomlEntry;
 
 /// The value of `inherits` for a file that inherits from nothing.
 const NOTHING: &str = "none";
@@ -49,22 +49,19 @@ impl<'t> FileCatalog<'t> {
         let mut next = self.find(name);
         while let Some(text) = next {
             let table = text.parse(warnings);
-            let parent = self.parent(&text, &table, warnings);
-            layers.push(ParsedFile { text: text.clone(), table });
-            next = parent.and_then(|parent| {
-                let circle = layers.iter().any(|layer| layer.text == parent);
-                if !circle && layers.len() < DEEPEST {
-                    return Some(parent);
-                }
-                let message = if circle {
-                    format!("`{}` inherits from itself in a cycle", text.name())
-                } else {
-                    format!("`{name}` inherits from more than {DEEPEST} files in a row")
-                };
-                warnings.push(text.warning(&(0..0), message, None));
-                let root = builtin(self.builtin, self.root)?;
-                layers.iter().all(|layer| layer.text != root).then_some(root)
-            });
+            let file = ParsedFile { text: text.clone(), table };
+            next = self.parent(&file, warnings);
+            layers.push(file);
+            let Some(parent) = &next else { break };
+            let message = if layers.iter().any(|layer| layer.text == *parent) {
+                format!("`{}` inherits from itself in a cycle", text.name())
+            } else if layers.len() >= DEEPEST {
+                format!("`{name}` inherits from more than {DEEPEST} files in a row")
+            } else {
+                continue;
+            };
+            warnings.push(text.warning(&(0..0), message, None));
+            next = builtin(self.builtin, self.root).filter(|root| layers.iter().all(|layer| layer.text != *root));
         }
         layers.reverse();
         layers
@@ -77,47 +74,26 @@ impl<'t> FileCatalog<'t> {
 
     /// Finds the file that a file inherits from: the one it names, else the compiled-in one of the same name,
     /// else the root.
-    fn parent(
-        &self,
-        text: &SourceText<'t>,
-        table: &DeTable<'t>,
-        warnings: &mut Vec<ConfigWarning>,
-    ) -> Option<SourceText<'t>> {
-        let is_builtin = self.builtin.contains(text);
-        let implied = || {
-            let same_name = builtin(self.builtin, text.name());
-            same_name.or_else(|| builtin(self.builtin, self.root)).filter(|_| !is_builtin)
-        };
-        let entries = in_order(table);
-        let Some(entry) = entries.iter().find(|entry| entry.key == "inherits") else {
-            return implied();
-        };
-        match self.inherited(text, entry) {
-            Ok(parent) => parent,
-            Err(warning) => {
-                warnings.push(warning);
-                implied()
+    fn parent(&self, file: &ParsedFile<'t>, warnings: &mut Vec<ConfigWarning>) -> Option<SourceText<'t>> {
+        let ParsedFile { text, table } = file;
+        if let Some(entry) = TomlEntry::all(text, table).iter().find(|entry| entry.key == "inherits") {
+            match entry.value.as_str() {
+                None => warnings.push(entry.mistyped(&format!("the name of a {}", self.word))),
+                Some(NOTHING) => return None,
+                Some(name) => {
+                    // A user's `night` that inherits `night` means the compiled-in one.
+                    let found = if name == text.name() { builtin(self.builtin, name) } else { self.find(name) };
+                    if found.is_some() {
+                        return found;
+                    }
+                    warnings.push(entry.unknown_value(self.word, self.names()));
+                }
             }
         }
-    }
-
-    fn inherited(
-        &self,
-        text: &SourceText<'t>,
-        entry: &TomlEntry<'_, 't>,
-    ) -> Result<Option<SourceText<'t>>, ConfigWarning> {
-        let DeValue::String(name) = entry.value else {
-            return Err(entry.mistyped(text, &format!("the name of a {}", self.word)));
-        };
-        if name == NOTHING {
-            return Ok(None);
+        if self.builtin.contains(text) {
+            return None;
         }
-        // A user's `night` that inherits `night` means the compiled-in one.
-        let found = if name == text.name() { builtin(self.builtin, name) } else { self.find(name) };
-        found.map(Some).ok_or_else(|| {
-            let message = format!("unknown {} `{name}`", self.word);
-            text.warning(&entry.span, message, did_you_mean(name, self.names()))
-        })
+        builtin(self.builtin, text.name()).or_else(|| builtin(self.builtin, self.root))
     }
 }
 
@@ -133,9 +109,9 @@ mod tests {
         [SourceText::new("root.toml", ""), SourceText::new("other.toml", "inherits = \"root\"")];
 
     fn chain(name: &str, user: &[SourceText<'_>]) -> (String, Vec<String>) {
-        let shelf = FileCatalog { word: "theme", root: "root", builtin: &BUILTIN, user };
+        let catalog = FileCatalog { word: "theme", root: "root", builtin: &BUILTIN, user };
         let mut warnings = Vec::new();
-        let layers = shelf.layers(name, &mut warnings);
+        let layers = catalog.layers(name, &mut warnings);
         let files: Vec<_> = layers.iter().map(|layer| layer.text.file).collect();
         (files.join(" < "), warnings.iter().map(|warning| warning.message.clone()).collect())
     }

@@ -3,13 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use toml::de::DeValue;
-
 use super::inheritance::{FileCatalog, ParsedFile};
 use super::key::{Key, KeySequence};
-use super::source_text::{ConfigPosition, ConfigWarning, SourceText, TomlEntry, in_order};
+use super::source_text::{ConfigPosition, ConfigWarning, SourceText};
 use super::{Action, KeyContext, builtin};
-use pinnace_core::text::fuzzy::did_you_mean;
+use pinnace_core::text::toml_entry::TomlEntry;
 
 /// The value in a file that removes the binding of a key.
 const UNBOUND: &str = "none";
@@ -71,10 +69,10 @@ impl Keymap {
     /// Loads the named keymap: a user's file over the files it inherits from, or a compiled-in one.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
-        let shelf = shelf(user);
+        let catalog = catalog(user);
         let reached = KeyContext::ALL.iter().map(|context| (*context, OnceLock::new())).collect();
         let mut map = Self { name: name.to_owned(), rows: Vec::new(), reached };
-        let layers = shelf.layers(name, &mut warnings);
+        let layers = catalog.layers(name, &mut warnings);
         for layer in &layers {
             map.overlay(layer, &mut warnings);
         }
@@ -88,7 +86,7 @@ impl Keymap {
 
     /// Lists the names of all keymaps, compiled-in ones first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
-        shelf(user).names()
+        catalog(user).names()
     }
 
     /// Returns the name it was loaded by.
@@ -135,9 +133,14 @@ impl Keymap {
     /// that leave every screen, if they work here.
     pub fn keys_for(&self, context: KeyContext, action: Action) -> Option<&KeySequence> {
         let rows = || self.reachable(context).filter(|row| row.action == Some(action));
-        let is_everywhere = |row: &&KeymapEntry| row.context == KeyContext::Global && row.action == Some(action);
-        let usual = self.rows.iter().find(is_everywhere).filter(|_| action == Action::Back).map(|row| &row.keys);
-        rows().find(|row| Some(&row.keys) == usual).or_else(|| rows().next()).map(|row| &row.keys)
+        if action == Action::Back
+            && let Some(global) =
+                self.rows.iter().find(|row| row.context == KeyContext::Global && row.action == Some(action))
+            && rows().any(|row| row.keys == global.keys)
+        {
+            return Some(&global.keys);
+        }
+        rows().next().map(|row| &row.keys)
     }
 
     /// Returns the rows that a context reaches: those of its section, of the section below it, and of `[global]`.
@@ -166,27 +169,21 @@ impl Keymap {
     }
 
     fn overlay(&mut self, layer: &ParsedFile<'_>, warnings: &mut Vec<ConfigWarning>) {
-        let text = &layer.text;
-        for section in in_order(&layer.table) {
+        for section in TomlEntry::all(&layer.text, &layer.table) {
             if section.key == "inherits" {
                 continue;
             }
             let Some(context) = KeyContext::from_name(section.key).or_else(|| aliased(&SECTION_ALIASES, section.key))
             else {
-                let message = format!("unknown section `{}`", section.key);
-                let known = KeyContext::names().chain(["inherits"]);
-                warnings.push(text.warning(&section.key_span, message, did_you_mean(section.key, known)));
+                warnings.push(section.unknown("section", KeyContext::names().chain(["inherits"])));
                 continue;
             };
-            let DeValue::Table(table) = section.value else {
-                warnings.push(section.mistyped(text, "a section of keys"));
+            let Some(entries) = section.entries() else {
+                warnings.push(section.mistyped("a section of keys"));
                 continue;
             };
-            for entry in in_order(table) {
-                match row(text, context, &entry).and_then(|row| self.insert(row)) {
-                    Ok(()) => {}
-                    Err(warning) => warnings.push(warning),
-                }
+            for entry in entries {
+                warnings.extend(row(context, &entry).and_then(|row| self.insert(row)).err());
             }
         }
     }
@@ -195,8 +192,7 @@ impl Keymap {
     ///
     /// A new key for an action goes before the action's older keys, so that the user's key is the one shown.
     fn insert(&mut self, row: KeymapEntry) -> Result<(), ConfigWarning> {
-        let same = |old: &KeymapEntry| old.context == row.context && old.keys == row.keys;
-        if let Some(old) = self.rows.iter_mut().find(|old| same(old)) {
+        if let Some(old) = self.rows.iter_mut().find(|old| old.context == row.context && old.keys == row.keys) {
             if old.at.file == row.at.file {
                 let message = format!("`{}` is bound twice in [{}]", row.keys, row.context);
                 return Err(row.at.warning(message, None));
@@ -257,25 +253,20 @@ fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
 }
 
 /// Reads one binding of a section.
-fn row(text: &SourceText<'_>, context: KeyContext, entry: &TomlEntry<'_, '_>) -> Result<KeymapEntry, ConfigWarning> {
+fn row(context: KeyContext, entry: &TomlEntry<'_>) -> Result<KeymapEntry, ConfigWarning> {
     let keys: KeySequence = entry.key.parse().map_err(|error: super::KeyParseError| {
         // The position is inside the quotes; bare keys have none.
         let quote = usize::from(entry.key_span.len() > entry.key.len());
         let start = entry.key_span.start + quote + error.at();
-        text.warning(&(start..entry.key_span.end), error.to_string(), error.hint())
+        entry.text.warning(&(start..entry.key_span.end), error.to_string(), error.hint())
     })?;
-    let DeValue::String(name) = entry.value else {
-        return Err(entry.mistyped(text, "the name of an action"));
-    };
+    let name = entry.value.as_str().ok_or_else(|| entry.mistyped("the name of an action"))?;
     let action = match Action::from_name(name).or_else(|| aliased(&ACTION_ALIASES, name)) {
         Some(action) => Some(action),
         None if name == UNBOUND => None,
-        None => {
-            let hint = did_you_mean(name, Action::names().chain([UNBOUND]));
-            return Err(text.warning(&entry.span, format!("unknown action `{name}`"), hint));
-        }
+        None => return Err(entry.unknown_value("action", Action::names().chain([UNBOUND]))),
     };
-    let at = text.place(entry.key_span.start);
+    let at = entry.text.place(entry.key_span.start);
     Ok(KeymapEntry { context, keys, action, at })
 }
 
@@ -283,7 +274,7 @@ fn row(text: &SourceText<'_>, context: KeyContext, entry: &TomlEntry<'_, '_>) ->
 const ROOT: &str = "default";
 
 /// Combines the compiled-in keymaps with the user's.
-fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
+fn catalog<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
     FileCatalog { word: "keymap", root: ROOT, builtin: &builtin::KEYMAPS, user }
 }
 

@@ -17,9 +17,9 @@ pub use keymap::{Binding, KeyMatch, Keymap};
 pub use pinnace_core::settings::{ConfigWarning, SourceText};
 pub use theme::{ColorDepth, StyleRole, Theme};
 
-use pinnace_core::image::contract::Contracts;
-use pinnace_core::settings::source_text::{self, WARNINGS};
+use pinnace_core::image::contract::{ContractError, Contracts};
 use pinnace_core::settings::{AvailableNames, Settings};
+use pinnace_core::text::source_text::{self, WARNINGS};
 
 /// The texts of the user's files, without the compiled-in ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -76,8 +76,11 @@ pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
         add(more);
         keymap
     };
-    let keymaps: Vec<Keymap> =
-        names.keymaps.iter().filter(|_| !texts.keymaps.is_empty()).map(|name| load_keymap(name)).collect();
+    let keymaps: Vec<Keymap> = if texts.keymaps.is_empty() {
+        Vec::new()
+    } else {
+        names.keymaps.iter().map(|name| load_keymap(name)).collect()
+    };
     let selected = keymaps.iter().find(|keymap| keymap.name() == settings.keymap).cloned();
     let keymap = selected.unwrap_or_else(|| load_keymap(&settings.keymap));
     let mut load_theme = |name: &str| {
@@ -90,8 +93,10 @@ pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
     let theme = selected.unwrap_or_else(|| load_theme(&settings.theme));
     let mut contracts = Contracts::default();
     for text in &texts.contracts {
-        let slips = contracts.add(text.name(), text.text).into_iter();
-        add(slips.map(|slip| ConfigWarning::of(text, slip)).collect());
+        for ContractError { line, column, message, hint } in contracts.add(text.name(), text.text) {
+            let hint = (!hint.is_empty()).then_some(hint);
+            add(vec![ConfigWarning { file: text.file.to_owned(), line, column, message, hint }]);
+        }
     }
     (Config { settings, keymap, theme, keymaps, themes, contracts }, warnings)
 }

@@ -29,14 +29,14 @@ impl Theme {
     /// Loads the named theme: a user's file over the files it inherits from, or a compiled-in one.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
-        let layers = shelf(user).layers(name, &mut warnings);
+        let layers = catalog(user).layers(name, &mut warnings);
         let styles = read::styles(&layers, &mut warnings);
         (Self { name: name.to_owned(), styles }, warnings)
     }
 
     /// Lists the names of all themes, compiled-in ones first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
-        shelf(user).names()
+        catalog(user).names()
     }
 
     /// Returns the name it was loaded by.
@@ -58,7 +58,7 @@ impl Theme {
 }
 
 /// Combines the compiled-in themes with the user's.
-fn shelf<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
+fn catalog<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
     FileCatalog { word: "theme", root: ROOT, builtin: &builtin::THEMES, user }
 }
 

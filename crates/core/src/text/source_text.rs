@@ -1,13 +1,10 @@
-//! The text of a configuration file: parsing as TOML in file order, and warnings with a position.
+//! The text of a configuration file: its syntax errors, and warnings with a position.
 
 use std::fmt;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-use toml::Spanned;
-use toml::de::{DeString, DeTable, DeValue};
-
-use crate::image::contract::ContractError;
+use toml::de::DeTable;
 
 /// The most warnings that are listed: a file that is no configuration at all has one for each line.
 pub const WARNINGS: usize = 100;
@@ -70,59 +67,6 @@ impl<'t> SourceText<'t> {
     }
 }
 
-/// A key and its value, with their byte ranges in the text.
-#[derive(Debug)]
-pub struct TomlEntry<'a, 't> {
-    pub key: &'a str,
-    pub key_span: Range<usize>,
-    pub value: &'a DeValue<'t>,
-    /// The range of the value.
-    pub span: Range<usize>,
-}
-
-impl TomlEntry<'_, '_> {
-    fn kind(&self) -> &'static str {
-        match self.value {
-            DeValue::String(_) => "a string",
-            DeValue::Integer(_) => "a whole number",
-            DeValue::Float(_) => "a decimal number",
-            DeValue::Boolean(_) => "true or false",
-            DeValue::Datetime(_) => "a date",
-            DeValue::Array(_) => "a list",
-            DeValue::Table(_) => "a table",
-        }
-    }
-
-    /// Returns the entries of the value in the order of the file, or a warning if it is no table.
-    pub(super) fn table(&self, text: &SourceText<'_>) -> Result<Vec<Self>, ConfigWarning> {
-        match self.value {
-            DeValue::Table(table) => Ok(in_order(table)),
-            _ => Err(self.mistyped(text, "a table")),
-        }
-    }
-
-    /// Makes a warning about a value of the wrong type.
-    pub fn mistyped(&self, text: &SourceText<'_>, wanted: &str) -> ConfigWarning {
-        let message = format!("`{}` should be {wanted}, not {}", self.key, self.kind());
-        text.warning(&self.span, message, None)
-    }
-}
-
-/// Lists a table's entries in the order of the file, which `toml` does not keep.
-pub fn in_order<'a, 't>(table: &'a DeTable<'t>) -> Vec<TomlEntry<'a, 't>> {
-    let mut entries: Vec<_> = table
-        .iter()
-        .map(|(key, value): (&Spanned<DeString<'t>>, &Spanned<DeValue<'t>>)| TomlEntry {
-            key: key.get_ref(),
-            key_span: key.span(),
-            value: value.get_ref(),
-            span: value.span(),
-        })
-        .collect();
-    entries.sort_by_key(|entry| entry.key_span.start);
-    entries
-}
-
 /// A position in a file, kept after its text is gone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigPosition {
@@ -130,7 +74,7 @@ pub struct ConfigPosition {
     pub file: String,
     /// The line, from 1.
     pub line: usize,
-    column: usize,
+    pub(crate) column: usize,
 }
 
 impl ConfigPosition {
@@ -160,16 +104,14 @@ pub struct ConfigWarning {
 }
 
 impl ConfigWarning {
+    #[must_use]
+    pub fn with_hint(self, hint: &str) -> Self {
+        Self { hint: Some(printable(hint)), ..self }
+    }
+
     /// Returns the position as editors take it: `config.toml:2:7`.
     pub fn place(&self) -> String {
         format!("{}:{}:{}", self.file, self.line, self.column)
-    }
-
-    /// Converts a mistake in a contract.
-    pub fn of(text: &SourceText<'_>, mistake: ContractError) -> Self {
-        let ContractError { line, column, message, hint } = mistake;
-        let hint = (!hint.is_empty()).then_some(hint);
-        Self { file: text.file.to_owned(), line, column, message, hint }
     }
 }
 
@@ -205,15 +147,5 @@ mod tests {
         let at = text.text.find('2').unwrap();
         let warning = text.warning(&(at..at + 1), "bad \u{1b}[2J", Some("fix it".to_owned()));
         assert_eq!(warning.to_string(), "f.toml:2:7: bad \u{fffd}[2J\nhint: fix it");
-    }
-
-    #[test]
-    fn keeps_file_order_and_what_can_be_read() {
-        let mut warnings = Vec::new();
-        let text = SourceText::new("f", "z = 1\nb = \na = 2\n");
-        let table = text.parse(&mut warnings);
-        let keys: Vec<_> = in_order(&table).iter().map(|entry| entry.key.to_owned()).collect();
-        assert_eq!((keys[0].as_str(), keys[keys.len() - 1].as_str()), ("z", "a"));
-        assert_eq!((warnings.len(), warnings[0].line), (1, 2), "{warnings:?}");
     }
 }
