@@ -34,7 +34,9 @@ pub async fn run(
 ) -> Result<Exit, Failure> {
     let session = Session::open(stage)?;
     let mut world = session.world().await?;
-    session.cluster.check_owners(&mut world).await;
+    if order(*choice).is_none() {
+        session.cluster.check_owners(&mut world).await;
+    }
     let entry = named(&world, change)?.clone();
     let slot = entry.slot.clone();
     if slot.labels.state.is_terminal() {

@@ -46,7 +46,7 @@ pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -
             let update = ServiceUpdate::last(group, service, world.seen_edit(service));
             queries.extend(update.and_then(|update| update.query(world)));
             found.extend(of_update(world, &known, service, update));
-            found.extend(of_creation(world, &known, group, service));
+            found.extend(of_creation(world, &known, service));
         }
     }
     found.extend(world.former_services().iter().flat_map(|former| of_former(world, &known, former)));
@@ -92,7 +92,7 @@ fn of_update(
 
 /// Returns the creation of a service since this machine watched the swarm first, if it is not known yet: each service was
 /// created at some time.
-fn of_creation(world: &World, known: &KnownEvents<'_>, group: &GroupKey, service: &Service) -> Option<ExternalEvent> {
+fn of_creation(world: &World, known: &KnownEvents<'_>, service: &Service) -> Option<ExternalEvent> {
     let first = world.unwatched().first().filter(|gap| gap.from.is_none())?.until;
     let at = service.created.filter(|created| *created > first)?;
     if known.newest(EventAspect::Existence, &service.id).is_some() {
@@ -104,7 +104,7 @@ fn of_creation(world: &World, known: &KnownEvents<'_>, group: &GroupKey, service
     let at = removal.map_or(at, |removal| Time(removal.0 + 1));
     let when = EventTime { at, engine_at, is_seen_time: false };
     let image = first_image(world, service).unwrap_or_default();
-    Some(existence(group, service, (ServiceAction::Created, image), when))
+    Some(existence(service, ServiceAction::Created, image, when))
 }
 
 /// Returns the image that a service was created with; `None` if it was updated before it was read first.
@@ -121,19 +121,15 @@ fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> 
     let update = ServiceUpdate::last(&group, service, former.edited);
     let update = update.map(|update| if former.is_between { update.followed_by_others() } else { update });
     let update = of_update(world, known, service, update);
-    let is_gone = |_: &Removal| {
-        let last = known.newest(EventAspect::Existence, &service.id).map(|event| &event.what);
-        let is_known = matches!(last, Some(ExternalEventKind::Service { action: ServiceAction::Removed, .. }));
-        !is_known && !world.services.contains_key(&service.id)
-    };
-    let removal = former.removal.filter(is_gone).map(|removal| {
-        let next = next_created(world, service).map(|created| Time(created.0 - 1));
-        let at = next.map_or(former.until, |next| next.min(former.until));
-        let when = EventTime { at, engine_at: None, is_seen_time: removal == Removal::Found };
-        existence(&group, service, (ServiceAction::Removed, service.image()), when)
-    });
-    let creation = removal.as_ref().and_then(|_| of_creation(world, known, &group, service));
-    creation.into_iter().chain(update).chain(removal).collect()
+    let last = known.newest(EventAspect::Existence, &service.id).map(|event| &event.what);
+    let is_known = matches!(last, Some(ExternalEventKind::Service { action: ServiceAction::Removed, .. }));
+    if former.removal.is_none() || is_known || world.services.contains_key(&service.id) {
+        return update.into_iter().collect();
+    }
+    let at = next_created(world, service).map_or(former.until, |next| Time(next.0 - 1).min(former.until));
+    let when = EventTime { at, engine_at: None, is_seen_time: former.removal == Some(Removal::Found) };
+    let removal = existence(service, ServiceAction::Removed, service.image(), when);
+    of_creation(world, known, service).into_iter().chain(update).chain([removal]).collect()
 }
 
 /// Returns when the next service of the same name was created: names are unique, so that the removal came before.
@@ -144,14 +140,9 @@ fn next_created(world: &World, service: &Service) -> Option<Time> {
 }
 
 /// Returns the event that a service was created or removed, with its image then; the text is empty if that is not known.
-fn existence(
-    group: &GroupKey,
-    service: &Service,
-    (action, image): (ServiceAction, &str),
-    when: EventTime,
-) -> ExternalEvent {
+fn existence(service: &Service, action: ServiceAction, image: &str, when: EventTime) -> ExternalEvent {
     let what = ExternalEventKind::Service {
-        group: group.clone(),
+        group: GroupKey::of(service),
         service_id: service.id.clone(),
         service: service.name.clone(),
         member: member_of(service),
@@ -205,8 +196,7 @@ fn is_node_explained(world: &World, event: &ExternalEvent) -> bool {
             continue;
         }
         let Some(record) = &entry.record else { return !history.is_gone(entry) };
-        let ended = slot.written.filter(|_| slot.labels.state.is_terminal());
-        let is_open = ended.is_none_or(|ended| event.at.since(ended) <= TOLERANCE);
+        let is_open = slot.ended().is_none_or(|ended| event.at.since(ended) <= TOLERANCE);
         let edits = node_edits(entry, record, id, path);
         let is = |value: &Option<Value>| value.as_ref().is_some_and(|value| value == value_then);
         if is_open && edits.iter().any(|(_, edit)| is(&edit.before) || is(&edit.after)) {

@@ -43,32 +43,29 @@ impl HealthWatch {
         self.looked = Some((began, now));
         let is_first = before.is_empty();
         let (mut lasting, mut missed) = (Vec::new(), Vec::new());
-        for (group, _) in world.groups() {
-            for service in world.members(group) {
-                // A service that is being updated, or not known, is neither in trouble nor well.
-                let settled = |health: &&Health| {
-                    !matches!(
-                        health.state,
-                        HealthState::Held | HealthState::Updating | HealthState::Starting | HealthState::Unknown
-                    )
-                };
-                let Some(health) = world.health(&service.id).filter(settled) else { continue };
-                let is_trouble = health.state.is_trouble();
-                let known = before.remove_entry(&service.id).filter(|(_, seen)| seen.is_trouble == is_trouble);
-                let (id, mut seen) = known.unwrap_or_else(|| {
-                    let began_earlier = is_first && began_earlier(health, now);
-                    (service.id.clone(), ObservedHealth { is_trouble, since: now, began_earlier, is_compared: false })
-                });
-                // What was logged earlier must be known, or it would be logged again.
-                let lasts = now.since(seen.since) >= LASTING || (seen.began_earlier && world.knows_events());
-                if !seen.is_compared && lasts {
-                    seen.is_compared = true;
-                    lasting.push(event(group, service, health, seen.since));
-                } else if seen.is_compared && !is_trouble && health.restarted.is_some() && world.knows_events() {
-                    missed.extend(missed_trouble((group, service, health), known_events).into_iter().flatten());
-                }
-                self.seen.insert(id, seen);
+        for service in world.groups().flat_map(|(group, _)| world.members(group)) {
+            let Some(health) = world.health(&service.id) else { continue };
+            // A service that is being updated, or not known, is neither in trouble nor well.
+            if let HealthState::Held | HealthState::Updating | HealthState::Starting | HealthState::Unknown =
+                health.state
+            {
+                continue;
             }
+            let is_trouble = health.state.is_trouble();
+            let known = before.remove_entry(&service.id).filter(|(_, seen)| seen.is_trouble == is_trouble);
+            let (id, mut seen) = known.unwrap_or_else(|| {
+                let began_earlier = is_first && began_earlier(health, now);
+                (service.id.clone(), ObservedHealth { is_trouble, since: now, began_earlier, is_compared: false })
+            });
+            // What was logged earlier must be known, or it would be logged again.
+            let lasts = now.since(seen.since) >= LASTING || (seen.began_earlier && world.knows_events());
+            if !seen.is_compared && lasts {
+                seen.is_compared = true;
+                lasting.push(event(service, health, seen.since));
+            } else if seen.is_compared && !is_trouble && health.restarted.is_some() && world.knows_events() {
+                missed.extend(missed_trouble(service, health, known_events).into_iter().flatten());
+            }
+            self.seen.insert(id, seen);
         }
         if lasting.is_empty() {
             return missed;
@@ -92,10 +89,11 @@ impl HealthWatch {
         let is_found = seen.since.since(began) < LASTING;
         let shown = if seen.is_trouble {
             trouble_start(service, &tasks_by_slot(service, world.tasks(service_id)), now)
-        } else {
+        } else if is_found {
             // The newest start of a task: later ones may have replaced those that ended the trouble.
-            let since = world.health(service_id).and_then(|health| health.since).filter(|_| is_found);
-            since.map(|at| TroubleStart { at, is_least: true })
+            world.health(service_id).and_then(|health| health.since).map(|at| TroubleStart { at, is_least: true })
+        } else {
+            None
         };
         *is_least = is_found;
         if let Some(start) = shown.filter(|start| start.at < event.at && last.is_none_or(|last| last < start.at)) {
@@ -120,26 +118,23 @@ fn newest_of<'a>(known: &'a [ExternalEvent], service: &ServiceId) -> Option<&'a 
 
 /// Returns the beginning and the end of trouble that was over before anybody looked: the tasks of a service that is well again
 /// still show it.
-fn missed_trouble(
-    (group, service, health): (&GroupKey, &Service, &Health),
-    known: &[ExternalEvent],
-) -> Option<[ExternalEvent; 2]> {
+fn missed_trouble(service: &Service, health: &Health, known: &[ExternalEvent]) -> Option<[ExternalEvent; 2]> {
     let (failed, up) = health.restarted.zip(health.since).filter(|(failed, up)| up.since(*failed) >= LASTING)?;
     let is_known = newest_of(known, &service.id).is_some_and(|last| {
         let ExternalEventKind::Health { state, .. } = &last.what else { return false };
         last.at >= failed || !is_well(state)
     });
     let trouble = Health { state: HealthState::Failing, ..health.clone() };
-    (!is_known).then(|| [event(group, service, &trouble, failed), event(group, service, health, up)])
+    (!is_known).then(|| [event(service, &trouble, failed), event(service, health, up)])
 }
 
-fn event(group: &GroupKey, service: &Service, health: &Health, at: Time) -> ExternalEvent {
+fn event(service: &Service, health: &Health, at: Time) -> ExternalEvent {
     let crashes = || health.crashes.as_ref().map(|crashes| crashes.describe());
     let error = || health.error.as_ref().map(|error| error.text.clone());
     let cause =
         if health.state.is_trouble() { crashes().or_else(error).or_else(|| health.waits.clone()) } else { None };
     let what = ExternalEventKind::Health {
-        group: group.clone(),
+        group: GroupKey::of(service),
         service_id: service.id.clone(),
         service: service.name.clone(),
         member: member_of(service),

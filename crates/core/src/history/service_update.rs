@@ -128,15 +128,16 @@ impl<'a> ServiceUpdate<'a> {
             }
             UpdateEdit::Others { parts, is_forced } => {
                 let edits = parts.iter().cloned().chain(is_forced.then(|| SpecDifference::of(FORCE))).collect();
+                let (action, revision) = (ServiceAction::Edited, self.revision);
                 let what = ExternalEventKind::Service {
                     group,
                     service_id,
                     service: name,
                     member,
-                    action: ServiceAction::Edited,
+                    action,
                     image,
                     edits,
-                    revision: self.revision,
+                    revision,
                 };
                 (likely_editor(service), what)
             }
@@ -171,15 +172,14 @@ impl<'a> ServiceUpdate<'a> {
 
     fn is_image_explained(&self, world: &World, to: &str, early: Duration) -> bool {
         let history = world.history(self.group);
-        let may_explain = |entry: &ChangeEntry| {
+        history.newest_first().filter(|entry| self.may_be_of(entry, early)).any(|entry| {
             let Some(record) = &entry.record else { return self.ended(entry).is_some() || !history.is_gone(entry) };
 
-            record.plan.image_update(self.service_id).is_some_and(|PlacedImageStep { at, image: unit, .. }| {
-                let is_forward = same(&unit.to.image, to) && self.may_be_forward(entry, at, unit);
-                is_forward || (may_go_back(entry, at) && same(&unit.from.image, to))
+            record.plan.image_update(self.service_id).is_some_and(|PlacedImageStep { at, image: step, .. }| {
+                let is_forward = same(&step.to.image, to) && self.may_be_forward(entry, at, step);
+                is_forward || (may_go_back(entry, at) && same(&step.from.image, to))
             })
-        };
-        history.newest_first().any(|entry| self.may_be_of(entry, early) && may_explain(entry))
+        })
     }
 
     /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another client may
@@ -194,7 +194,7 @@ impl<'a> ServiceUpdate<'a> {
 
     /// Returns the end of a change that is over, if the time of the update is known to compare it with.
     fn ended(&self, entry: &ChangeEntry) -> Option<Time> {
-        entry.slot.written.filter(|_| entry.slot.labels.state.is_terminal() && !self.when.is_seen_time)
+        if self.when.is_seen_time { None } else { entry.slot.ended() }
     }
 
     /// Returns whether a change was open at the time of the update, as far as that is known.
@@ -210,16 +210,10 @@ impl<'a> ServiceUpdate<'a> {
     fn author<'w>(&self, world: &'w World, early: Duration) -> UpdateAuthor<'w> {
         let UpdateEdit::Others { parts, is_forced } = self.edit else { return UpdateAuthor::Pinnace };
         let history = world.history(self.group);
-        let mut oldest = None;
-        for entry in history.newest_first() {
-            oldest = Some(entry.slot.seq);
-            if !self.may_be_of(entry, early) {
-                continue;
-            }
+        for entry in history.newest_first().filter(|entry| self.may_be_of(entry, early)) {
             let Some(record) = &entry.record else {
-                let ended = entry.slot.written.filter(|_| entry.slot.labels.state.is_terminal());
                 // It was read when the event was found.
-                if self.is_stored && ended.is_some_and(|ended| self.when.at.since(ended) > TOLERANCE) {
+                if self.is_stored && entry.slot.ended().is_some_and(|ended| self.when.at.since(ended) > TOLERANCE) {
                     continue;
                 }
                 let is_gone = history.is_gone(entry);
@@ -232,18 +226,18 @@ impl<'a> ServiceUpdate<'a> {
             if steps.peek().is_none() {
                 continue;
             }
-            let is_by = |(at, step): (usize, &Step)| {
-                let edits = |part| edits(step, part, may_go_back(entry, at));
-                parts.iter().all(edits) && (!is_forced || edits_path(step, FORCE))
-            };
-            if steps.any(is_by) {
-                return UpdateAuthor::Pinnace;
+            for (at, step) in steps {
+                let edits_all = parts.iter().all(|part| edits(step, part, may_go_back(entry, at)));
+                if edits_all && (!is_forced || edits_path(step, FORCE)) {
+                    return UpdateAuthor::Pinnace;
+                }
             }
             if self.when.is_seen_time && self.is_last {
                 return UpdateAuthor::AnotherClient;
             }
         }
         // The change that did it may be pruned.
+        let oldest = history.newest_first().last().map(|entry| entry.slot.seq);
         let is_pruned = !self.is_stored && self.when.is_seen_time && oldest.is_some_and(|oldest| oldest > 1);
         if is_pruned { UpdateAuthor::Pinnace } else { UpdateAuthor::AnotherClient }
     }
@@ -288,12 +282,12 @@ fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
 
 /// Returns whether a step edits a part; the number of replicas must be the one that it sets, or restores if it `goes_back`.
 fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
-    match step.replicas().filter(|_| part.path == REPLICAS) {
-        Some(Replicas { from, to }) => part.after == Some(to) || (goes_back && part.after == Some(from)),
-        None => {
-            edits_path(step, &part.path) || step.image().is_some_and(|image| image.may_write(&part.path, goes_back))
-        }
+    if part.path == REPLICAS
+        && let Some(Replicas { from, to }) = step.replicas()
+    {
+        return part.after == Some(to) || (goes_back && part.after == Some(from));
     }
+    edits_path(step, &part.path) || step.image().is_some_and(|image| image.may_write(&part.path, goes_back))
 }
 
 /// Stored with events, as their client.

@@ -10,6 +10,10 @@ use crate::text::sanitize::clean;
 use crate::time::Time;
 
 impl ChangeSlot {
+    pub(crate) fn ended(&self) -> Option<Time> {
+        if self.labels.state.is_terminal() { self.written } else { None }
+    }
+
     /// Returns whether the owner's last heartbeat is dated [`STILL`] ago or earlier. The leader dates it, so by any other clock
     /// this is only a suspicion.
     pub fn is_overdue(&self, now: Time) -> bool {

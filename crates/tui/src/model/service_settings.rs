@@ -48,7 +48,9 @@ pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     let fits = if nodes.is_empty() { "none".to_owned() } else { nodes.join(", ") };
     lines.push(pair("eligible nodes", fits));
     lines.extend(service.constraints.iter().map(|text| pair("constraint", clean(text))));
-    lines.extend(policy(service));
+    lines.extend([ServiceSettingLine::Title("UPDATES"), pair("order", update_order(service))]);
+    lines.extend(policy_values(service).map(|value| pair(value.name, value.text)));
+    lines.extend(dangers(service).into_iter().map(ServiceSettingLine::Danger));
     let names = spec_names(world, service);
     if !names.is_empty() {
         lines.push(ServiceSettingLine::Title("CONTAINERS"));
@@ -63,10 +65,8 @@ pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     lines
 }
 
-/// Lists a service's update policy, with its dangers.
-pub(crate) fn policy(service: &Service) -> Vec<ServiceSettingLine> {
+fn update_order(service: &Service) -> String {
     let policy = &service.policy;
-    let pair = |name: &str, value: String| ServiceSettingLine::Pair(name.to_owned(), value);
     let at_once = match policy.parallelism {
         0 => "all at once".to_owned(),
         1 => "one at a time".to_owned(),
@@ -74,16 +74,35 @@ pub(crate) fn policy(service: &Service) -> Vec<ServiceSettingLine> {
     };
     let order = if policy.start_first { "start-first" } else { "stop-first" };
     let says = if policy.explicit { "" } else { " (engine defaults)" };
-    let mut lines = vec![
-        ServiceSettingLine::Title("UPDATES"),
-        pair("order", format!("{at_once}, {order}{says}")),
-        pair("delay", seconds(policy.delay)),
-        pair("on failure", policy.on_failure.to_string()),
-        pair("monitor", seconds(policy.monitor)),
-        pair("max failure ratio", format!("{:.0} %", policy.max_failure_ratio * 100.0)),
-    ];
-    lines.extend(dangers(service).into_iter().map(ServiceSettingLine::Danger));
-    lines
+    format!("{at_once}, {order}{says}")
+}
+
+struct PolicyValue {
+    name: &'static str,
+    text: String,
+    is_zero: bool,
+}
+
+fn policy_values(service: &Service) -> [PolicyValue; 4] {
+    let policy = &service.policy;
+    let percent = policy.max_failure_ratio * 100.0;
+    [
+        PolicyValue { name: "delay", text: seconds(policy.delay), is_zero: policy.delay.as_millis() == 0 },
+        PolicyValue { name: "on failure", text: policy.on_failure.to_string(), is_zero: false },
+        PolicyValue { name: "monitor", text: seconds(policy.monitor), is_zero: policy.monitor.as_millis() == 0 },
+        PolicyValue { name: "max failure ratio", text: format!("{percent:.0} %"), is_zero: percent <= 0.5 },
+    ]
+}
+
+/// Leaves out what is usual: the engine's defaults, no delay, and no tolerated failures.
+pub(crate) fn policy_summary(service: &Service) -> String {
+    let mut parts = vec![update_order(service)];
+    for value in policy_values(service) {
+        if service.policy.explicit && !value.is_zero {
+            parts.push(format!("{} {}", value.name, value.text));
+        }
+    }
+    parts.join(" · ")
 }
 
 /// Lists the dangers in a service's update policy.
@@ -111,15 +130,8 @@ pub(crate) fn dangers(service: &Service) -> Vec<String> {
 }
 
 fn seconds(duration: Duration) -> String {
-    if duration.as_millis().is_multiple_of(1000) {
-        age_long(duration)
-    } else {
-        format!("{:.1} s", duration.as_secs_f64())
-    }
-}
-
-fn age_long(duration: Duration) -> String {
     match duration.as_secs() {
+        _ if !duration.as_millis().is_multiple_of(1000) => format!("{:.1} s", duration.as_secs_f64()),
         seconds if seconds < 120 => format!("{seconds} s"),
         _ => age(duration),
     }

@@ -25,14 +25,15 @@ use crate::screens::{Destination, FooterPlace, Intent};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::{middle, width};
 
-/// Draws the footer.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State, theme: &Theme) {
     let room = usize::from(area.width);
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(MARGIN);
     if let Some(Dialog::FooterInput(prompt)) = &state.modal {
         footer_input::put(&mut pen, prompt, &state.model, theme, room);
-    } else if let Some(notice) = state.model.notice.as_ref().filter(|_| !state.model.has_notice_line()) {
+    } else if let Some(notice) = state.model.notice.as_ref()
+        && !state.model.has_notice_line()
+    {
         note(&mut pen, notice);
     } else {
         keys(&mut pen, state, room);
@@ -54,14 +55,15 @@ fn note(pen: &mut LineBuilder<'_>, notice: &Notice) {
 
 /// Draws the last notice on its line above the keys, if it has one: the keys that it names stay visible.
 pub(super) fn notice(frame: &mut Frame<'_>, line: Rect, model: &Model, theme: &Theme) {
-    let Some(notice) = model.notice.as_ref().filter(|_| line.height > 0) else { return };
-    let mut pen = LineBuilder::new(theme, usize::from(line.width));
-    pen.gap(1);
-    note(&mut pen, notice);
-    draw(frame, line, 0, &pen.line());
+    if let Some(notice) = &model.notice
+        && line.height > 0
+    {
+        let mut pen = LineBuilder::new(theme, usize::from(line.width));
+        note(pen.gap(MARGIN), notice);
+        draw(frame, line, 0, &pen.line());
+    }
 }
 
-/// An entry of the footer.
 pub(super) struct FooterKey {
     /// The number of blanks before the entry.
     indent: usize,
@@ -77,12 +79,16 @@ pub(super) struct FooterKey {
 }
 
 impl FooterKey {
+    fn new(action: Action, keys: String, label: String) -> Self {
+        Self { indent: 0, action, keys, label, possible: true, is_blank: false, opens_change: false }
+    }
+
     /// Returns the width of the entry with the space around it, in cells.
     fn cells(&self) -> usize {
         width(&self.keys) + width(&self.label) + 3
     }
 
-    /// Returns the number of blanks behind the entry.
+    /// Returns the number of blanks after the entry.
     fn gap(&self) -> usize {
         if self.label.is_empty() { 1 } else { 2 }
     }
@@ -98,17 +104,16 @@ const BESIDE_NARROW: usize = 5;
 /// The cells before the first key.
 pub(super) const MARGIN: usize = 1;
 
-/// Writes the keys.
 fn keys(pen: &mut LineBuilder<'_>, state: &State, room: usize) {
-    for one in shown_keys(state, room) {
-        pen.gap(one.indent);
-        if one.is_blank {
-            pen.gap(width(&one.keys) + 1 + width(&one.label) + one.gap());
+    for key in shown_keys(state, room) {
+        pen.gap(key.indent);
+        if key.is_blank {
+            pen.gap(width(&key.keys) + 1 + width(&key.label) + key.gap());
             continue;
         }
         let (key_role, label_role) =
-            if one.possible { (StyleRole::Key, StyleRole::KeyLabel) } else { (StyleRole::KeyDim, StyleRole::KeyDim) };
-        pen.put(key_role, &one.keys).put(StyleRole::KeyLabel, " ").put(label_role, &one.label).gap(one.gap());
+            if key.possible { (StyleRole::Key, StyleRole::KeyLabel) } else { (StyleRole::KeyDim, StyleRole::KeyDim) };
+        pen.put(key_role, &key.keys).put(StyleRole::KeyLabel, " ").put(label_role, &key.label).gap(key.gap());
     }
 }
 
@@ -120,13 +125,15 @@ pub(super) fn action_at(state: &State, column: usize) -> Option<Action> {
         return None;
     }
     let mut start = MARGIN;
-    shown_keys(state, usize::from(state.model.size.width)).into_iter().find_map(|one| {
-        start += one.indent;
-        let end = start + width(&one.keys) + 1 + width(&one.label);
-        let is_here = (start..end).contains(&column);
-        start = end + one.gap();
-        is_here.then_some(one.action)
-    })
+    for key in shown_keys(state, usize::from(state.model.size.width)) {
+        start += key.indent;
+        let end = start + width(&key.keys) + 1 + width(&key.label);
+        if (start..end).contains(&column) {
+            return Some(key.action);
+        }
+        start = end + key.gap();
+    }
+    None
 }
 
 /// Returns as many keys as fit; the keys that lead out and to all others are always shown.
@@ -136,8 +143,6 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
         return continuations(state, &selection, room);
     }
     let context = state.context();
-    let keymap = &state.model.config.keymap;
-    let key = |action| keymap.keys_for(context, action).map(ToString::to_string);
     let mut last = Vec::new();
     let tour = state.model.tour.is_some().then_some((Action::Tour, "tour"));
     // The key out of a screen is always shown, and so are the keys that list all others.
@@ -147,17 +152,11 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
     let help = if context.takes_text() { "help" } else { "keys" };
     let always = [(Action::Palette, "commands"), (Action::Help, help)];
     for (action, label) in out.into_iter().chain(tour).chain(always) {
-        if let Some(key) = key(action).filter(|_| state.modal.is_none()) {
+        if let Some(keys) = state.model.config.keymap.keys_for(context, action)
+            && state.modal.is_none()
+        {
             let label = if room < 100 && action == Action::Palette { "" } else { label };
-            last.push(FooterKey {
-                indent: 0,
-                action,
-                keys: key,
-                label: label.to_owned(),
-                possible: true,
-                is_blank: false,
-                opens_change: false,
-            });
+            last.push(FooterKey::new(action, keys.to_string(), label.to_owned()));
         }
     }
     let reserved: usize = last.iter().map(FooterKey::cells).sum();
@@ -171,20 +170,18 @@ fn shown_keys(state: &State, room: usize) -> Vec<FooterKey> {
     if let Some(target) = &target {
         name_target(target, &mut wanted, free, room);
     }
-    let fits = fitting(&wanted, free);
-    let shown = wanted.into_iter().zip(fits).filter_map(|(one, fits)| fits.then_some(one));
-    shown.chain(last).collect()
+    fitting(wanted, free).into_iter().chain(last).collect()
 }
 
 /// Returns the sequences that begin with the keys pressed so far.
 fn continuations(state: &State, selection: &Selection<'_>, room: usize) -> Vec<FooterKey> {
     let bindings = state.model.config.keymap.bindings_for(state.context());
-    let begun = bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending));
-    let key = |binding: &Binding<'_>| {
+    let mut keys = Vec::new();
+    for binding in bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending)) {
         let key = footer_key(state, selection, binding, room);
-        FooterKey { possible: key.possible && !key.is_blank, is_blank: false, ..key }
-    };
-    begun.map(key).collect()
+        keys.push(FooterKey { possible: key.possible && !key.is_blank, is_blank: false, ..key });
+    }
+    keys
 }
 
 /// Makes the entry of a binding, from what its action means now.
@@ -202,15 +199,8 @@ fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, r
         _ => action.label().to_owned(),
     };
     let is_blank = resolution == Err(Unavailable::ShownJustNow);
-    FooterKey {
-        indent: 0,
-        action,
-        keys: binding.keys.to_string(),
-        label,
-        possible: is_blank || resolution.is_ok(),
-        is_blank,
-        opens_change,
-    }
+    let possible = is_blank || resolution.is_ok();
+    FooterKey { possible, is_blank, opens_change, ..FooterKey::new(action, binding.keys.to_string(), label) }
 }
 
 fn replicas(state: &State, selection: &Selection<'_>) -> Option<u64> {
@@ -231,38 +221,36 @@ fn dialog_label(state: &State, dialog: &Dialog, action: Action) -> String {
     label.to_owned()
 }
 
-/// Returns which keys fit, first those that can be pressed now; the help shows the rest.
-pub(super) fn fitting(wanted: &[FooterKey], mut room: usize) -> Vec<bool> {
+/// Returns the keys that fit. Those that can be pressed now get their room first; the help shows the rest.
+pub(super) fn fitting(wanted: Vec<FooterKey>, mut room: usize) -> Vec<FooterKey> {
     let mut fits = vec![false; wanted.len()];
     for now in [true, false] {
-        for (at, one) in wanted.iter().enumerate() {
-            let cells = one.cells();
+        for (at, key) in wanted.iter().enumerate() {
+            let cells = key.cells();
             // A shorter entry may still fit.
-            if one.possible == now && cells <= room {
+            if key.possible == now && cells <= room {
                 fits[at] = true;
                 room -= cells;
             }
         }
     }
-    fits
+    wanted.into_iter().zip(fits).filter_map(|(key, fits)| fits.then_some(key)).collect()
 }
 
 /// Returns whether an action is shown in the footer: the purpose of the screen, not navigation.
 fn is_shown(context: KeyContext, section: KeyContext, action: Action) -> bool {
-    let panes = matches!(context, KeyContext::Fleet | KeyContext::Service) && action == Action::NextPane;
-    let own = section == context || panes;
-    let always = matches!(action, Action::Back) && section == KeyContext::Global && context != KeyContext::Fleet;
-    let noise = matches!(
-        action,
+    match action {
+        Action::Back => section == context || (section == KeyContext::Global && context != KeyContext::Fleet),
+        Action::NextPane => section == context || matches!(context, KeyContext::Fleet | KeyContext::Service),
         Action::PreviousTrouble
-            | Action::Help
-            | Action::Palette
-            | Action::DetailsPane
-            | Action::SortNext
-            | Action::SortPrevious
-    ) || (action == Action::MarkAll && context != KeyContext::Plan);
-    let motion = is_motion(action) && !matches!(action, Action::Back | Action::NextPane);
-    ((own && (is_command(action) || matches!(action, Action::Back | Action::NextPane))) || always) && !noise && !motion
+        | Action::Help
+        | Action::Palette
+        | Action::DetailsPane
+        | Action::SortNext
+        | Action::SortPrevious => false,
+        Action::MarkAll if context != KeyContext::Plan => false,
+        _ => section == context && is_command(action) && !is_motion(action),
+    }
 }
 
 /// Returns the entries in the order of their importance here, without those that are never shown.
@@ -285,13 +273,13 @@ fn wanted(state: &State, selection: &Selection<'_>, has_target: bool, room: usiz
         if context == KeyContext::Ask && is_order {
             continue;
         }
-        let one = footer_key(state, selection, binding, room);
-        match state.top().footer_place(&state.model, one.action, one.possible) {
-            FooterPlace::Usual => place(state, selection, one, has_target, &mut wanted),
+        let key = footer_key(state, selection, binding, room);
+        match state.top().footer_place(&state.model, key.action, key.possible) {
+            FooterPlace::Usual => place(state, selection, key, has_target, &mut wanted),
             FooterPlace::Hidden => {}
             FooterPlace::Leading(others) => {
                 let at = wanted.iter().position(|known| !others.contains(&known.action));
-                wanted.insert(at.unwrap_or(wanted.len()), one);
+                wanted.insert(at.unwrap_or(wanted.len()), key);
             }
         }
     }
@@ -299,15 +287,15 @@ fn wanted(state: &State, selection: &Selection<'_>, has_target: bool, room: usiz
 }
 
 /// Adds an entry at its place among the others, unless it is of no use now.
-fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: bool, wanted: &mut Vec<FooterKey>) {
-    // The keys for the number of replicas share an entry where they are some of many, and the service runs.
+fn place(state: &State, selection: &Selection<'_>, key: FooterKey, has_target: bool, wanted: &mut Vec<FooterKey>) {
+    // The keys for the number of replicas share one entry on a crowded screen, unless the service is stopped.
     let shares_entry =
         || matches!(state.context(), KeyContext::Fleet | KeyContext::Service) && replicas(state, selection) != Some(0);
-    match one.action {
+    match key.action {
         // Near the front if a registry refuses something; otherwise nobody needs this key.
-        Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), one),
+        Action::Login if login::is_needed(state.model.cluster()) => wanted.insert(wanted.len().min(1), key),
         Action::Login => {}
-        Action::Copy if !one.possible && state.modal.is_some() => {}
+        Action::Copy if !key.possible && state.modal.is_some() => {}
         // Hidden while not possible, because few plans and services need these keys.
         Action::AcceptUnverified
         | Action::StopFirst
@@ -324,21 +312,21 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
         | Action::ScaleUp
         | Action::ScaleDown
         | Action::SetReplicas
-            if !one.possible => {}
+            if !key.possible => {}
         // One entry for the three keys, before those that only look around.
         Action::ScaleDown | Action::SetReplicas if shares_entry() => {}
-        Action::ScaleUp if shares_entry() => place_scaling(state, &one, wanted),
-        Action::ScaleUp if state.context() != KeyContext::Plan => wanted.insert(0, one),
+        Action::ScaleUp if shares_entry() => place_scaling(state, &key, wanted),
+        Action::ScaleUp if state.context() != KeyContext::Plan => wanted.insert(0, key),
         // First while the group has an unfinished change: nothing else can be done about it.
-        Action::History if one.opens_change => wanted.insert(0, one),
+        Action::History if key.opens_change => wanted.insert(0, key),
         // Another image does not help a task that only lacks a node.
-        Action::NodeActions | Action::Why if commands::is_misplaced(&state.model, selection) => wanted.insert(0, one),
+        Action::NodeActions | Action::Why if commands::is_misplaced(&state.model, selection) => wanted.insert(0, key),
         // The list to choose from belongs to the target that is proposed.
-        Action::Candidates if one.possible && has_target => {
+        Action::Candidates if key.possible && has_target => {
             // On a failed task, its log comes before another image.
             let before = if state.context() == KeyContext::Service { Action::Logs } else { Action::Rollback };
             let at = wanted.iter().position(|known| known.action == before).map_or(0, |at| at + 1);
-            wanted.insert(at, one);
+            wanted.insert(at, key);
         }
         // What runs is better than a pin whose image is known not to exist.
         Action::ToPin
@@ -347,15 +335,15 @@ fn place(state: &State, selection: &Selection<'_>, one: FooterKey, has_target: b
                 .any(|image| state.model.cluster().facts.is_gone(image)) => {}
         // What is back after a rollback needs attention until this key accepts it.
         Action::AcceptDrift if selection.service_id().is_ok_and(|id| state.model.cluster().returned.contains(id)) => {
-            wanted.insert(wanted.len().min(1), one);
+            wanted.insert(wanted.len().min(1), key);
         }
-        // Every database of pgEdge can have it; it is of use where the next update would undo what runs.
+        // It works for every pgEdge database, but matters only where the next update would undo what runs.
         Action::MakePermanent if state.context() != KeyContext::Change && !differs_from_spec(state, selection) => {}
         // Near the front if there is drift to resolve, a pending task to explain, or a database to ask.
         Action::ToPin | Action::Why | Action::AskDatabase | Action::MakePermanent => {
-            wanted.insert(wanted.len().min(1), one);
+            wanted.insert(wanted.len().min(1), key);
         }
-        _ => wanted.push(one),
+        _ => wanted.push(key),
     }
 }
 
@@ -365,32 +353,31 @@ fn differs_from_spec(state: &State, selection: &Selection<'_>) -> bool {
     let Some((group, managed)) = selection.group().ok().and_then(|group| Some((group, world.managed(group)?))) else {
         return false;
     };
-    world.members(group).any(|one| managed.layout.pin(one).is_some_and(|pin| !one.image().starts_with(pin)))
+    world.members(group).any(|service| managed.layout.pin(service).is_some_and(|pin| !service.image().starts_with(pin)))
 }
 
 /// Adds one entry for the keys that change the number of replicas.
-fn place_scaling(state: &State, one: &FooterKey, wanted: &mut Vec<FooterKey>) {
-    let key = |action| state.model.config.keymap.keys_for(state.context(), action).map(ToString::to_string);
+fn place_scaling(state: &State, key: &FooterKey, wanted: &mut Vec<FooterKey>) {
+    let is_narrow = state.model.size.width < 100;
     let all = [Action::ScaleUp, Action::ScaleDown, Action::SetReplicas];
-    let (shown, label) = if state.model.size.width < 100 { (&all[..2], "scale") } else { (&all[..], "replicas") };
-    let keys = shown.iter().copied().filter_map(key);
-    let one = FooterKey { keys: keys.collect::<Vec<_>>().join(" "), label: label.to_owned(), ..*one };
+    let (shown, label) = if is_narrow { (&all[..2], "scale") } else { (&all[..], "replicas") };
+    let keys = shown.iter().filter_map(|action| state.model.config.keymap.keys_for(state.context(), *action));
+    let keys = keys.map(ToString::to_string).collect::<Vec<_>>().join(" ");
     // Where little fits, it comes before the keys that open other screens.
-    let looks = |known: &FooterKey| match known.action {
+    let at = wanted.iter().position(|known| match known.action {
         Action::Filter | Action::NextTrouble | Action::Details => true,
-        Action::Pins => state.model.size.width < 100,
+        Action::Pins => is_narrow,
         _ => false,
-    };
-    let at = wanted.iter().position(looks).unwrap_or(wanted.len());
-    wanted.insert(at, one);
+    });
+    wanted.insert(at.unwrap_or(wanted.len()), FooterKey { keys, label: label.to_owned(), ..*key });
 }
 
 /// Names the rollback target in the label of its key, as fully as the keys beside it permit.
 pub(super) fn name_target(target: &RollbackTargetSummary, wanted: &mut [FooterKey], free: usize, room: usize) {
     let kept = if room < 100 { &BESIDE_TARGET[..BESIDE_NARROW] } else { &BESIDE_TARGET[..] };
-    let beside = |one: &&FooterKey| one.possible && kept.contains(&one.action);
-    let beside: usize = wanted.iter().filter(beside).map(FooterKey::cells).sum();
-    let Some(key) = wanted.iter_mut().find(|one| one.action == Action::Rollback) else { return };
+    let beside: usize =
+        wanted.iter().filter(|key| key.possible && kept.contains(&key.action)).map(FooterKey::cells).sum();
+    let Some(key) = wanted.iter_mut().find(|key| key.action == Action::Rollback) else { return };
     let free = free.saturating_sub(beside + width(&key.keys) + 3);
     key.label = target_label(target, free, room);
 }
@@ -425,13 +412,16 @@ fn parts_label(image: &str, parts: &UndoneParts, free: usize) -> String {
     };
     let named = format!("roll back to {image}, undo ");
     let starts: &[&str] = if parts.with_image { &[&named, "undo image, "] } else { &["undo "] };
-    let wordings = |start: &&str| {
-        [(3, ago.as_str()), (1, &ago), (1, "")].map(|(most, ago)| format!("{start}{}{ago}", names(most)))
-    };
-    starts.iter().flat_map(wordings).find(|label| width(label) <= free).unwrap_or_else(|| {
-        let start = starts[starts.len() - 1];
-        format!("{start}{}", middle(&names(1), free.saturating_sub(width(start)).max(LEAST)))
-    })
+    for start in starts {
+        for (most, ago) in [(3, ago.as_str()), (1, &ago), (1, "")] {
+            let label = format!("{start}{}{ago}", names(most));
+            if width(&label) <= free {
+                return label;
+            }
+        }
+    }
+    let start = starts[starts.len() - 1];
+    format!("{start}{}", middle(&names(1), free.saturating_sub(width(start)).max(LEAST)))
 }
 
 /// Returns the label of the key that answers a question with yes.

@@ -1,4 +1,4 @@
-//! The places of the fleet's keys on a wide terminal: those that every row has stand at the right end and stay there while
+//! The places of the fleet's keys on a wide terminal: those that every row has sit at the right end and stay there while
 //! the cursor moves, so that the eye finds them, and a slow line does not have to carry them again.
 
 use crate::action::{Action, KeyContext};
@@ -8,10 +8,10 @@ use crate::model::rollback::RollbackTargetSummary;
 use crate::screens::fleet::FocusedPane;
 use crate::screens::fleet::marked_actions::has_marks;
 
-/// The least width of a terminal with room for both.
+/// The minimum width of a terminal with room for both.
 const LEAST: usize = 160;
 
-/// The least width with room for all of them beside a rollback target in full; below it, only the first ones are shown.
+/// The minimum width with room for all of them beside a rollback target in full; below it, only the first ones are shown.
 const LEAST_FOR_ALL: usize = 190;
 
 /// The number of those first ones.
@@ -69,8 +69,7 @@ pub(crate) fn arrange(
     if let Some(target) = target {
         name_target(target, &mut of_row, free, room);
     }
-    let fits = fitting(&of_row, free);
-    let mut shown: Vec<_> = of_row.into_iter().zip(fits).filter_map(|(key, fits)| fits.then_some(key)).collect();
+    let mut shown = fitting(of_row, free);
     if let Some(first) = of_all.first_mut() {
         first.indent = free.saturating_sub(cells(&shown));
     }

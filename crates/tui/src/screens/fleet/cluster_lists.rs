@@ -31,7 +31,6 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// Returns whether nothing is marked.
     pub(crate) fn is_empty(&self) -> bool {
         self.services.is_empty() && self.nodes.is_empty()
     }
@@ -106,7 +105,6 @@ impl FleetState {
         if cluster == active { Some(&self.list) } else { self.other_lists.get(&cluster) }
     }
 
-    /// Returns the list of a cluster to change it.
     pub(crate) fn list_mut(&mut self, cluster: ClusterId, active: ClusterId) -> &mut ClusterList {
         if cluster == active { &mut self.list } else { self.other_lists.entry(cluster).or_default() }
     }
@@ -128,7 +126,8 @@ pub(crate) fn placed_parts<'a>(
 ) -> impl Iterator<Item = (ClusterId, &'a ClusterList, std::ops::Range<usize>)> + Clone {
     fleet.parts.iter().filter_map(|part| {
         let list = fleet.list_of(part.cluster, model.active)?;
-        Some((part.cluster, list, part.places(list)))
+        let end = part.rows.end.min(list.rows.len());
+        Some((part.cluster, list, part.rows.start.min(end)..end))
     })
 }
 
@@ -160,7 +159,7 @@ pub(crate) fn select(model: &mut Model, fleet: &mut FleetState, place: usize) {
     let found = placed_parts(model, fleet).find_map(|(cluster, list, places)| {
         let at = places.start + left;
         left = left.saturating_sub(places.len());
-        let row = list.rows.get(at).filter(|_| at < places.end)?;
+        let row = list.rows[..places.end].get(at)?;
         Some((cluster, at, row.id()))
     });
     if let Some((cluster, at, id)) = found {
@@ -271,8 +270,7 @@ pub(crate) fn refresh(model: &mut Model, fleet: &mut FleetState) {
         (list.rows, list.is_current, list.is_counted) = (rows.into(), is_current, is_current);
         list.was_entered |= is_inside;
         if let Some(drifted) = drifted {
-            let one = &mut model.clusters[cluster];
-            one.drifted = drifted;
+            model.clusters[cluster].drifted = drifted;
         }
     }
     let found = fleet.cursor.as_ref().map(|id| fleet.list.rows.place_of(id, fleet.at));
@@ -303,7 +301,7 @@ fn build(
 ) -> (Vec<FleetRow>, Option<BTreeMap<ServiceId, String>>) {
     let one = &model.clusters[cluster];
     let (none, list) = (Folds::default(), fleet.list_of(cluster, model.active));
-    let cursor = fleet.cursor.as_ref().filter(|_| cluster == model.active);
+    let cursor = if cluster == model.active { fleet.cursor.as_ref() } else { None };
     let view = FleetRowsInput {
         world: &one.world,
         facts: &one.facts,
@@ -399,7 +397,7 @@ fn parts(model: &Model, fleet: &FleetState, clusters: &[ClusterId]) -> Vec<ListP
     if fleet.is_flat(model) {
         return flat_parts(model, fleet, clusters);
     }
-    clusters.iter().copied().map(ListPart::whole).collect()
+    clusters.iter().map(|&cluster| ListPart { cluster, rows: 0..usize::MAX }).collect()
 }
 
 /// The number of rows from which putting them together again delays a key noticeably.
@@ -493,19 +491,6 @@ pub(crate) struct ListPart {
     pub(crate) cluster: ClusterId,
     /// The places of the rows in the list of the cluster; the end may be behind the last row.
     rows: Range<usize>,
-}
-
-impl ListPart {
-    /// Makes the part with all rows of a cluster.
-    pub(crate) fn whole(cluster: ClusterId) -> Self {
-        Self { cluster, rows: 0..usize::MAX }
-    }
-
-    /// Returns the places of the rows that exist.
-    pub(crate) fn places(&self, list: &ClusterList) -> Range<usize> {
-        let end = self.rows.end.min(list.rows.len());
-        self.rows.start.min(end)..end
-    }
 }
 
 /// Returns whether nobody knows what runs in a cluster now, though it should be connected.

@@ -65,29 +65,23 @@ pub(super) fn next_trouble(model: &mut Model, fleet: &mut FleetState, forward: b
 /// cluster.
 fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     let rows: Vec<(ClusterId, &FleetRow)> = rows(model, fleet).collect();
-    let troubled = rows.iter().enumerate().filter(|(_, (_, row))| row.is_trouble() || row.hides_trouble());
-    let stop = |(place, (cluster, row)): (usize, &(ClusterId, &FleetRow))| TroubleStop {
-        place,
-        cluster: *cluster,
-        id: row.id(),
-    };
-    let mut stops: Vec<TroubleStop> = troubled.map(stop).collect();
+    let mut stops = Vec::new();
+    for (place, &(cluster, row)) in rows.iter().enumerate() {
+        if row.is_trouble() || row.hides_trouble() {
+            stops.push(TroubleStop { place, cluster, id: row.id() });
+        }
+    }
     for (cluster, _) in lists(model, fleet) {
         let world = &model.clusters[cluster].world;
         let last = |is_it: &dyn Fn(&FleetRow) -> bool| rows.iter().rposition(|(of, row)| *of == cluster && is_it(row));
-        let place = |id: &FleetRowId| {
-            let group = || id.service().and_then(|id| world.services.get(id)).map(GroupKey::of);
-            let own = last(&|row| row.is(id));
-            own.or_else(|| group().and_then(|group| last(&|row| row.group() == Some(&group))))
-                .or_else(|| last(&|_| true))
-        };
-        let is_known = |id: &FleetRowId| stops.iter().any(|stop| stop.cluster == cluster && stop.id == *id);
-        let drifted: Vec<_> = drifted(model, fleet, cluster).filter(|id| !is_known(id)).collect();
-        stops.extend(drifted.into_iter().map(|id| TroubleStop {
-            place: place(&id).unwrap_or(rows.len()),
-            cluster,
-            id,
-        }));
+        for id in drifted(model, fleet, cluster) {
+            if stops.iter().any(|stop| stop.cluster == cluster && stop.id == id) {
+                continue;
+            }
+            let group = id.service().and_then(|id| world.services.get(id)).map(GroupKey::of);
+            let place = last(&|row| row.is(&id)).or_else(|| last(&|row| row.group() == group.as_ref()));
+            stops.push(TroubleStop { place: place.or_else(|| last(&|_| true)).unwrap_or(rows.len()), cluster, id });
+        }
     }
     stops.sort_by_key(|stop| stop.place);
     stops

@@ -161,13 +161,11 @@ impl<'a> FleetColumns<'a> {
         }
     }
 
-    /// Builds the line of column headings.
     pub(crate) fn heading(&self, theme: &Theme) -> Line<'static> {
         self.table.heading(theme)
     }
 }
 
-/// Builds the lines of a row.
 pub(crate) fn lines(
     row: &FleetRow,
     model: &Model,
@@ -181,7 +179,7 @@ pub(crate) fn lines(
         FleetRow::Service(row) => service(row, model, theme, columns),
         FleetRow::HiddenServices { services, .. } => {
             let text = format!("… {services} more {}, all healthy", plural(*services, "service"));
-            vec![plain(&text, theme, columns, LEAD)]
+            vec![plain_line(theme, columns.room, LEAD, StyleRole::Dim, &text)]
         }
         FleetRow::HiddenGroups { groups, services } => {
             let text = format!(
@@ -189,13 +187,9 @@ pub(crate) fn lines(
                 plural(*services, "service"),
                 plural(*groups, "group")
             );
-            vec![plain(&text, theme, columns, 3)]
+            vec![plain_line(theme, columns.room, 3, StyleRole::Dim, &text)]
         }
     }
-}
-
-fn plain(text: &str, theme: &Theme, columns: &FleetColumns<'_>, indent: usize) -> Line<'static> {
-    plain_line(theme, columns.room, indent, StyleRole::Dim, text)
 }
 
 fn group(row: &GroupRow, model: &Model, theme: &Theme, columns: &FleetColumns<'_>) -> Line<'static> {
@@ -253,8 +247,9 @@ fn service(row: &ServiceRow, model: &Model, theme: &Theme, columns: &FleetColumn
     match (row.lines, &row.changed, &row.wrong) {
         (0, ..) => {}
         (count, changed, None) if row.membership.is_some() => {
-            let changed = changed.as_ref().filter(|_| count > 1);
-            lines.extend(changed.map(|changed| below(happened(row, changed, model, room_below))));
+            if count > 1 {
+                lines.extend(changed.as_ref().map(|changed| below(happened(row, changed, model, room_below))));
+            }
             lines.extend(row.membership.as_ref().map(|member| below(membership(member, model))));
         }
         (1, Some(changed), Some(wrong)) => {
@@ -411,11 +406,11 @@ fn happened(row: &ServiceRow, changed: &RecentServiceChange, model: &Model, room
                 (StyleRole::Dim, format!(": {message}")),
             ]
         }
-        RecentServiceChange::Gone { sum, at } => {
+        RecentServiceChange::Gone { summary, at } => {
             let when = ago_words(model, *at);
             vec![
                 (StyleRole::Failing, format!("the swarm no longer has this service; last change{when}")),
-                (StyleRole::Dim, format!(": {sum}")),
+                (StyleRole::Dim, format!(": {summary}")),
             ]
         }
     }
@@ -459,19 +454,17 @@ fn problem_parts(
     (room, aged): (usize, bool),
 ) -> Vec<(StyleRole, String)> {
     let role = if wrong.waits { StyleRole::Waiting } else { symbols::state_role(row.state) };
-    let lead = if wrong.waits && !matches!(row.state, HealthState::Pending | HealthState::Held | HealthState::HeldLong)
-    {
-        "pending: "
-    } else {
-        ""
-    };
-    let age = wrong.at.filter(|_| aged).map(|at| ago_words(model, Some(at))).unwrap_or_default();
+    let state_says_so = matches!(row.state, HealthState::Pending | HealthState::Held | HealthState::HeldLong);
+    let lead = if wrong.waits && !state_says_so { "pending: " } else { "" };
+    let age = if aged { ago_words(model, wrong.at) } else { String::new() };
     let room = room.saturating_sub(width(&age));
     let text = problem_text(wrong, room.saturating_sub(width(lead)));
     let text = end(&format!("{lead}{text}"), room);
     let left = room.saturating_sub(width(&text));
     let mut parts = vec![(role, text)];
-    if let Some(cause) = wrong.cause.as_ref().filter(|_| left > 8) {
+    if let Some(cause) = &wrong.cause
+        && left > 8
+    {
         parts.push((StyleRole::Text, end(&format!(" · {cause}"), left)));
     }
     parts.push((StyleRole::Dim, age));

@@ -11,18 +11,15 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use pinnace_core::history::drift;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::image::registry::Facts;
-use pinnace_core::pins::PinDoc;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::Membership;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, GroupKind, HealthState, Service};
+use pinnace_core::swarm::{GroupKey, GroupKind, HealthState};
 use pinnace_core::time::Time;
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
-use self::service::{missing, row};
 use crate::filter::FleetFilter;
 use crate::model::badges::Badge;
 use crate::model::clusters::ClusterId;
@@ -80,7 +77,6 @@ pub enum FleetRow {
 }
 
 impl FleetRow {
-    /// Returns the identity of the row.
     pub fn id(&self) -> FleetRowId {
         match self {
             Self::Cluster(_) => FleetRowId::Cluster,
@@ -118,7 +114,6 @@ impl FleetRow {
         }
     }
 
-    /// Returns the service of the row, if it shows one.
     pub fn service(&self) -> Option<&ServiceRow> {
         match self {
             Self::Service(row) => Some(row),
@@ -228,8 +223,6 @@ pub struct ServiceRow {
     pub running: u64,
     /// The number of tasks that should run.
     pub desired: u64,
-    /// The number of running tasks with the spec's image.
-    pub fresh: u64,
     /// The image in the spec; for a missing service, the image on which its last change left it.
     pub image: String,
     /// The key of the pin in force that covers the service.
@@ -295,13 +288,13 @@ pub enum RecentServiceChange {
     /// The removal of a service, which happened after this change named it.
     Gone {
         /// The summary of the change, in one line.
-        sum: String,
+        summary: String,
         at: Option<Time>,
     },
 }
 
 /// A problem of a service, and its cause.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServiceProblem {
     /// The newest error, or the condition that the service waits for.
     pub text: String,
@@ -362,12 +355,6 @@ impl FleetRowsInput<'_> {
     fn is_on(&self, service: &ServiceId) -> bool {
         self.kept.and_then(FleetRowId::service) == Some(service)
     }
-
-    /// Returns the image that the pins in force demand of a service, if it has drifted.
-    fn due(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Option<String> {
-        let pins = pins?;
-        RowCache::due(self.cache, &service.id, || Some(drift::of(self.world, group, pins, service)?.due))
-    }
 }
 
 /// Builds the rows: groups in trouble first, the worst before the others, then those with an unfinished change, then those
@@ -381,7 +368,7 @@ pub(crate) fn build_with_drift(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, BTr
     let none = FleetFilter::default();
     let all = FleetRowsInput { filter: &none, ..*view };
     let groups = gather(&all);
-    let drifted = groups.iter().flat_map(ListedGroup::drifted).cloned().collect();
+    let drifted = groups.iter().flat_map(|group| &group.summary.drifted).cloned().collect();
     let rows = if view.filter.is_empty() { rows_of(view, groups) } else { build(view) };
     (rows, drifted)
 }
@@ -394,13 +381,13 @@ fn rows_of<'a>(view: &FleetRowsInput<'a>, mut groups: Vec<ListedGroup<'a>>) -> V
     if view.order != FleetOrder::Trouble {
         return sorted(view, &groups);
     }
-    let squeeze = if view.filter.is_empty() { fitting(view, &groups) } else { Density::ALL[0] };
+    let density = if view.filter.is_empty() { fitting(view, &groups) } else { Density::ALL[0] };
     let mut rows = Vec::new();
-    let (loud, quiet): (Vec<_>, Vec<_>) = groups.iter().partition(|group| group.class() != Urgency::Healthy);
+    let (loud, quiet): (Vec<_>, Vec<_>) = groups.iter().partition(|group| !group.is_healthy());
     for group in loud {
-        group.rows(view, squeeze, &mut rows);
+        group.rows(view, density, &mut rows);
     }
-    quiet_rows(view, &quiet, squeeze, &mut rows);
+    quiet_rows(view, &quiet, density, &mut rows);
     rows
 }
 
@@ -439,55 +426,46 @@ fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetR
         if is_unfinished && !is_lone {
             rows.push(FleetRow::Group(Arc::new(members.heading(view, group.key, false))));
         }
-        for member @ GroupMember { service, .. } in &members.services {
-            let is_wrong = member.urgency() == Urgency::Trouble || (is_unfinished && is_lone);
-            if is_wrong || has_all || view.is_on(&service.id) {
-                let build = || row(view, group.key, members.pins.as_ref(), service);
-                rows.push(FleetRow::Service(RowCache::row(view.cache, &service.id, lines, build)));
-            }
-        }
-        rows.extend(members.missing.iter().map(|(entry, step)| {
-            let mut row = missing(view, group.key, entry, step);
-            row.lines = row.lines.min(lines);
-            FleetRow::Service(Arc::new(row))
-        }));
+        let has_all = has_all || (is_unfinished && is_lone);
+        let least = if has_all { Urgency::Healthy } else { Urgency::Trouble };
+        rows.extend(members.service_rows(view, group.key, least, lines).into_iter().map(FleetRow::Service));
     }
     rows.sort_by_cached_key(|row| (!row.is_trouble(), view.order.in_flat_list(row)));
     rows
 }
 
-/// Counts the lines of all rows.
 pub fn total_lines<'a>(rows: impl IntoIterator<Item = &'a FleetRow>) -> usize {
     rows.into_iter().map(FleetRow::lines).sum()
 }
 
 /// Returns the first level of [`Density::ALL`] at which all trouble fits on the first page.
 fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density {
-    let loud = |group: &&ListedGroup<'a>| group.class() != Urgency::Healthy;
-    let quiet = !groups.iter().all(|group| loud(&group));
+    let loud: Vec<_> = groups.iter().filter(|group| !group.is_healthy()).collect();
     // If the first lines alone do not fit, no level does: nothing is laid out to find that out.
-    if groups.iter().filter(loud).map(ListedGroup::troubled).sum::<usize>() > view.page {
+    if loud.iter().map(|group| group.summary.troubled).sum::<usize>() > view.page {
         return Density::ALL[4];
     }
-    let fits = |squeeze: &&Density| {
-        if squeeze.siblings && groups.iter().filter(loud).map(ListedGroup::count).sum::<usize>() > view.page {
-            return false;
+    let siblings_fit = loud.iter().map(|group| group.summary.count).sum::<usize>() <= view.page;
+    // A list far longer than the page cannot fit with all groups open, so it is not laid out that way.
+    let is_long = groups.iter().map(|group| group.summary.count + 1).sum::<usize>() > view.page * 2;
+    for density in Density::ALL {
+        if (density.well_open && is_long) || (density.siblings && !siblings_fit) {
+            continue;
         }
         let mut rows = Vec::new();
-        for group in groups.iter().filter(|group| squeeze.well_open || loud(group)) {
-            group.rows(view, **squeeze, &mut rows);
+        for group in groups.iter().filter(|group| density.well_open || !group.is_healthy()) {
+            group.rows(view, density, &mut rows);
         }
-        total_lines(&rows) + usize::from(quiet && !squeeze.well_open) <= view.page
-    };
-    // A list far longer than the page cannot fit at the first level, so it is not laid out there.
-    let many = groups.iter().map(|group| group.count() + 1).sum::<usize>() > view.page * 2;
-    let from = usize::from(many);
-    Density::ALL[from..].iter().find(fits).copied().unwrap_or(Density::ALL[4])
+        if total_lines(&rows) + usize::from(loud.len() < groups.len() && !density.well_open) <= view.page {
+            return density;
+        }
+    }
+    Density::ALL[4]
 }
 
 /// Adds the healthy groups: as many as the page has room for, then one line for the rest.
-fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], squeeze: Density, rows: &mut Vec<FleetRow>) {
-    let open_rest = view.folds.rest == Some(Fold::Open) || !view.filter.is_empty() || squeeze.well_open;
+fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], density: Density, rows: &mut Vec<FleetRow>) {
+    let open_rest = view.folds.rest == Some(Fold::Open) || !view.filter.is_empty() || density.well_open;
     let left = view.page.saturating_sub(total_lines(&*rows));
     let mut shown = if open_rest || quiet.len() <= left { quiet.len() } else { left.saturating_sub(1) };
     let (mut groups, mut services) = (0, 0);
@@ -496,10 +474,10 @@ fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], squeeze
         let opened = view.folds.groups.get(group.key) == Some(&Fold::Open);
         if opened || group.is_kept(view) || group.has_cursor(view) || shown > 0 {
             shown = shown.saturating_sub(1);
-            group.rows(view, squeeze, rows);
+            group.rows(view, density, rows);
         } else {
             groups += 1;
-            services += group.count();
+            services += group.summary.count;
         }
     }
     if groups > 0 {

@@ -22,7 +22,7 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::banner::problem;
 use crate::model::nodes::{self, WatchedNode};
-use crate::model::service_settings::{self, ServiceSettingLine};
+use crate::model::service_settings;
 use crate::screens::fleet::cluster_lists::rebuild;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
@@ -282,20 +282,8 @@ fn add_image(page: &mut DetailLines<'_>, text: &str) {
 /// Adds the update policy, and the names in the spec.
 fn add_spec(page: &mut DetailLines<'_>, model: &Model, service: &Service) {
     page.section("SPEC", "");
-    let (mut policy, mut dangers) = (Vec::new(), Vec::new());
-    for line in service_settings::policy(service) {
-        match line {
-            ServiceSettingLine::Title(_) => {}
-            ServiceSettingLine::Pair(_, value) if policy.is_empty() => policy.push(value),
-            ServiceSettingLine::Pair(..) if !service.policy.explicit => {}
-            // No delay and no tolerated failures are the rule.
-            ServiceSettingLine::Pair(_, value) if value.starts_with("0 ") => {}
-            ServiceSettingLine::Pair(name, value) => policy.push(format!("{name} {value}")),
-            ServiceSettingLine::Danger(text) => dangers.push(text),
-        }
-    }
-    page.fact("updates", &[(StyleRole::Text, policy.join(" · "))]);
-    for danger in dangers {
+    page.fact("updates", &[(StyleRole::Text, service_settings::policy_summary(service))]);
+    for danger in service_settings::dangers(service) {
         page.fact("", &[(StyleRole::Waiting, format!("! {danger}"))]);
     }
     for (label, names) in service_settings::spec_names(model.world(), service) {

@@ -1,11 +1,11 @@
 //! A group while its rows are built, and the cache of rows and drift, so that an event needs this work only for its group.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use pinnace_core::history::returned;
+use pinnace_core::history::{drift, returned};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::PinDoc;
@@ -26,7 +26,7 @@ pub(super) struct ListedGroup<'a> {
     pub key: &'a GroupKey,
     /// The ids of all its services.
     ids: &'a [ServiceId],
-    summary: Arc<GroupSummary>,
+    pub summary: Arc<GroupSummary>,
     members: OnceCell<GroupMembers<'a>>,
 }
 
@@ -39,9 +39,9 @@ pub(super) struct GroupSummary {
     /// The number of services, missing ones included.
     pub count: usize,
     /// The number of services that are not healthy or no longer exist.
-    troubled: usize,
+    pub troubled: usize,
     /// The ids of the services that do not run the image of their pin, each with the image that it demands.
-    drifted: Vec<(ServiceId, String)>,
+    pub drifted: Vec<(ServiceId, String)>,
 }
 
 /// The services of a group that pass the filter.
@@ -156,12 +156,8 @@ impl<'a> GroupMembers<'a> {
     pub(super) fn heading(&self, view: &FleetRowsInput<'_>, key: &GroupKey, open: bool) -> GroupRow {
         // What ran to its end lacks no task.
         let unfinished = || self.healths().filter(|health| health.state != HealthState::Finished);
-        let states = self.healths().map(|health| health.state);
-        let state = if self.missing.is_empty() {
-            states.min().unwrap_or(HealthState::Unknown)
-        } else {
-            states.min().unwrap_or(HealthState::Missing).min(HealthState::Missing)
-        };
+        let missing = (!self.missing.is_empty()).then_some(HealthState::Missing);
+        let state = self.healths().map(|health| health.state).chain(missing).min().unwrap_or(HealthState::Unknown);
         let images: BTreeSet<_> = self
             .services
             .iter()
@@ -188,6 +184,26 @@ impl<'a> GroupMembers<'a> {
         }
     }
 
+    /// Builds the rows of the services that are at least this urgent, under the cursor, or missing.
+    pub(super) fn service_rows(
+        &self,
+        view: &FleetRowsInput<'_>,
+        key: &GroupKey,
+        least: Urgency,
+        lines: usize,
+    ) -> Vec<Arc<ServiceRow>> {
+        let mut rows = Vec::new();
+        for member in &self.services {
+            if member.urgency() <= least || view.is_on(&member.service.id) {
+                rows.push(view.cached_row(key, self.pins.as_ref(), member.service, lines));
+            }
+        }
+        for (entry, step) in &self.missing {
+            rows.push(Arc::new(ServiceRow { lines: lines.min(1), ..missing(view, key, entry, step) }));
+        }
+        rows
+    }
+
     /// Builds the rows of the group: its heading, unless it is a lone service, and what is listed below.
     fn rows(&self, view: &FleetRowsInput<'_>, key: &GroupKey, layout: GroupLayout) -> Vec<FleetRow> {
         let mut rows = Vec::new();
@@ -197,21 +213,9 @@ impl<'a> GroupMembers<'a> {
         if !layout.open {
             return rows;
         }
-        let mut left_out = 0;
-        let mut own: Vec<Arc<ServiceRow>> = Vec::new();
-        for member @ GroupMember { service, .. } in &self.services {
-            if layout.all || member.urgency() != Urgency::Healthy || view.is_on(&service.id) {
-                let build = || row(view, key, self.pins.as_ref(), service);
-                own.push(RowCache::row(view.cache, &service.id, layout.lines, build));
-            } else {
-                left_out += 1;
-            }
-        }
-        own.extend(self.missing.iter().map(|(entry, step)| {
-            let mut row = missing(view, key, entry, step);
-            row.lines = row.lines.min(layout.lines);
-            Arc::new(row)
-        }));
+        let least = if layout.all { Urgency::Healthy } else { Urgency::Updating };
+        let mut own = self.service_rows(view, key, least, layout.lines);
+        let left_out = self.services.len() + self.missing.len() - own.len();
         // The worst first. The sort is stable: equal rows keep the order of the members.
         own.sort_by_key(|row| {
             (row.loss, row.state != HealthState::Updating && !row.waits_for_operator() && !is_news(row, view.now))
@@ -228,28 +232,13 @@ impl<'a> GroupMembers<'a> {
 }
 
 impl<'a> ListedGroup<'a> {
-    pub(super) fn class(&self) -> Urgency {
-        self.summary.class
+    pub(super) fn is_healthy(&self) -> bool {
+        self.summary.class == Urgency::Healthy
     }
 
     /// Returns the group's place among the others: the most urgent first, of those the largest loss, then by name.
     pub(super) fn place(&self) -> (Urgency, ServiceLoss, &'a str, &'a GroupKey) {
         (self.summary.class, self.summary.loss, &self.key.name, self.key)
-    }
-
-    /// Returns the number of services, missing ones included.
-    pub(super) fn count(&self) -> usize {
-        self.summary.count
-    }
-
-    /// Returns the number of services that are not healthy or no longer exist.
-    pub(super) fn troubled(&self) -> usize {
-        self.summary.troubled
-    }
-
-    /// Returns the ids of the services that do not run the image of their pin, each with the image that it demands.
-    pub(super) fn drifted(&self) -> &[(ServiceId, String)] {
-        &self.summary.drifted
     }
 
     pub(super) fn members(&self, view: &FleetRowsInput<'a>) -> &GroupMembers<'a> {
@@ -266,19 +255,17 @@ impl<'a> ListedGroup<'a> {
         matches!(view.kept, Some(FleetRowId::Group(group)) if group == self.key)
     }
 
-    fn layout(&self, view: &FleetRowsInput<'_>, squeeze: Density) -> GroupLayout {
+    fn layout(&self, view: &FleetRowsInput<'_>, density: Density) -> GroupLayout {
         let is_lone = self.key.kind == GroupKind::Service;
         let fold = view.folds.groups.get(self.key);
-        let is_open =
-            || !view.filter.is_empty() || squeeze.well_open || self.class() != Urgency::Healthy || self.is_kept(view);
+        let is_open = || !view.filter.is_empty() || density.well_open || !self.is_healthy() || self.is_kept(view);
         let open = is_lone || fold.map_or_else(is_open, |fold| *fold == Fold::Open);
-        let all = is_lone || fold == Some(&Fold::Open) || squeeze.siblings || self.class() == Urgency::Healthy;
-        GroupLayout { open, all, lines: squeeze.lines, order: view.order }
+        let all = is_lone || fold == Some(&Fold::Open) || density.siblings || self.is_healthy();
+        GroupLayout { open, all, lines: density.lines, order: view.order }
     }
 
-    /// Adds the rows of the group.
-    pub(super) fn rows(&self, view: &FleetRowsInput<'a>, squeeze: Density, rows: &mut Vec<FleetRow>) {
-        let layout = self.layout(view, squeeze);
+    pub(super) fn rows(&self, view: &FleetRowsInput<'a>, density: Density, rows: &mut Vec<FleetRow>) {
+        let layout = self.layout(view, density);
         // The service under the cursor is listed among those left out, and a filter leaves out others.
         if !view.filter.is_empty() || (!layout.all && self.is_kept(view)) {
             return rows.extend(self.members(view).rows(view, self.key, layout));
@@ -405,7 +392,6 @@ impl RowCache {
         }
     }
 
-    /// Returns the number of rows that were built so far.
     pub fn built(&self) -> usize {
         self.built
     }
@@ -423,39 +409,29 @@ impl RowCache {
     pub(crate) fn is_behind(&self) -> bool {
         self.is_behind
     }
+}
 
-    /// Returns the image that a service should have, if it drifted; `find` works it out if that is not known.
-    pub(crate) fn due(
-        cache: &RefCell<Self>,
-        service: &ServiceId,
-        find: impl FnOnce() -> Option<String>,
-    ) -> Option<String> {
-        if let Some(known) = cache.borrow().due.get(service) {
-            return known.clone();
-        }
-        let due = find();
-        cache.borrow_mut().due.insert(service.to_owned(), due.clone());
-        due
+impl FleetRowsInput<'_> {
+    /// Returns the image that the pins in force demand of a service, if it has drifted.
+    pub(super) fn due(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Option<String> {
+        let pins = pins?;
+        let mut cache = self.cache.borrow_mut();
+        let known = cache.due.entry(service.id.clone());
+        known.or_insert_with(|| Some(drift::of(self.world, group, pins, service)?.due)).clone()
     }
 
-    /// Returns the row of a service with at most this many lines below it; `build` makes it if it is not known.
-    pub(crate) fn row(
-        cache: &RefCell<Self>,
-        service: &ServiceId,
-        lines: usize,
-        build: impl FnOnce() -> ServiceRow,
-    ) -> Arc<ServiceRow> {
-        let known = cache.borrow().rows.get(service).cloned();
-        if let Some(row) = known.as_ref().filter(|row| row.lines == lines.min(row.all_lines())) {
-            return Arc::clone(row);
-        }
-        let is_new = known.is_none();
-        let mut row = known.unwrap_or_else(|| Arc::new(build()));
-        let lines = lines.min(row.all_lines());
-        Arc::make_mut(&mut row).lines = lines;
-        let mut cache = cache.borrow_mut();
-        cache.built += usize::from(is_new);
-        cache.rows.insert(service.to_owned(), Arc::clone(&row));
+    fn cached_row(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service, lines: usize) -> Arc<ServiceRow> {
+        let known = self.cache.borrow().rows.get(&service.id).cloned();
+        let mut row = match known {
+            Some(row) if row.lines == lines.min(row.all_lines()) => return row,
+            Some(row) => row,
+            None => {
+                self.cache.borrow_mut().built += 1;
+                Arc::new(row(self, group, pins, service))
+            }
+        };
+        Arc::make_mut(&mut row).lines = lines.min(row.all_lines());
+        self.cache.borrow_mut().rows.insert(service.id.clone(), Arc::clone(&row));
         row
     }
 }

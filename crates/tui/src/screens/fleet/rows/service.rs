@@ -20,62 +20,60 @@ use crate::screens::fleet::rows::{FleetRowsInput, RecentServiceChange, ServicePr
 /// The time for which an automatic rollback by the engine is shown in full.
 const NEWS: Duration = Duration::from_secs(24 * 3600);
 
-/// Builds the row of a service, with a detail line for its change and one for its problem, if any.
+/// Builds the row of a service. The layout decides how many detail lines it gets.
 pub(crate) fn row(view: &FleetRowsInput<'_>, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> ServiceRow {
-    let unknown = Health {
-        state: HealthState::Unknown,
-        running: 0,
-        desired: 0,
-        fresh: 0,
-        error: None,
-        left: Vec::new(),
-        waits: None,
-        changed: None,
-        since: None,
-        since_is_least: false,
-        restarted: None,
-        crashes: None,
-        engine_rolled_back: false,
-    };
-    let health = view.world.health(&service.id).unwrap_or(&unknown);
-    let member = member_of(service);
-    let label = label(view, group, &service.name, &member);
-    let hosts = if group.kind == GroupKind::Database { view.world.hosts(service) } else { Vec::new() };
-    let host = if let [host] = hosts.as_slice() { Some(clean(host)) } else { None };
-    let pin = pins.and_then(|doc| doc.effective(group, service));
-    let changed = changed(view, group, service, health);
-    let wrong = wrong(view, service, health);
-    let membership = view.world.membership(service).filter(|_| wrong.is_none()).map(Box::new);
-    let lines = usize::from(changed.is_some()) + usize::from(wrong.is_some() || membership.is_some());
-    let in_spec = || view.world.managed(group)?.layout.pin(service).map(|_| "spec".to_owned());
-    let mut marks = badges((view.world, view.facts), service, view.due(group, pins, service).is_some());
-    if wrong.as_ref().is_some_and(|wrong| wrong.cause.is_some()) {
-        // The detail line states the cause in full.
-        marks.retain(|mark| *mark != Badge::Gone);
+    let mut row = bare_row(view, group, &service.name, member_of(service));
+    row.service = Some(service.id.clone());
+    row.image = clean(service.image());
+    if group.kind == GroupKind::Database
+        && let [host] = view.world.hosts(service).as_slice()
+    {
+        row.host = Some(clean(host));
     }
+    row.pin = match pins.and_then(|doc| doc.effective(group, service)) {
+        Some((scope, _)) => Some(reach(group, scope)),
+        None => view.world.managed(group).and_then(|managed| managed.layout.pin(service)).map(|_| "spec".to_owned()),
+    };
+    row.changed = changed(view, group, service);
+    if let Some(health) = view.world.health(&service.id) {
+        let Health { state, running, desired, since, since_is_least, .. } = *health;
+        let (loss, wrong) = (ServiceLoss::of(health), wrong(view, service, health));
+        row = ServiceRow { state, loss, running, desired, since, since_is_least, wrong, ..row };
+    }
+    row.marks = badges((view.world, view.facts), service, view.due(group, pins, service).is_some());
+    match &row.wrong {
+        None => row.membership = view.world.membership(service).map(Box::new),
+        // The detail line states the cause in full.
+        Some(wrong) if wrong.cause.is_some() => row.marks.retain(|mark| *mark != Badge::Gone),
+        Some(_) => {}
+    }
+    row
+}
+
+/// Returns the row of a service of which only the name is known.
+fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: String) -> ServiceRow {
     ServiceRow {
         group: group.clone(),
-        service: Some(service.id.clone()),
-        name: service.name.clone(),
-        label,
+        service: None,
+        name: name.to_owned(),
+        label: label(view, group, name, &member),
         member,
-        host,
+        host: None,
         nested: group.kind != GroupKind::Service && view.flat.is_none(),
-        state: health.state,
-        loss: ServiceLoss::of(health),
-        running: health.running,
-        desired: health.desired,
-        fresh: health.fresh,
-        image: clean(service.image()),
-        pin: pin.map(|(key, _)| reach(group, key)).or_else(in_spec),
-        marks,
+        state: HealthState::Unknown,
+        loss: ServiceLoss::None,
+        running: 0,
+        desired: 0,
+        image: String::new(),
+        pin: None,
+        marks: Vec::new(),
         is_old: is_old(view.world),
-        since: health.since,
-        since_is_least: health.since_is_least,
-        changed,
-        wrong,
-        membership,
-        lines,
+        since: None,
+        since_is_least: false,
+        changed: None,
+        wrong: None,
+        membership: None,
+        lines: 0,
         cluster: view.flat.map(clean),
     }
 }
@@ -104,32 +102,15 @@ pub(super) fn is_old(world: &World) -> bool {
 }
 
 /// Builds the row of a service that a change names and that no longer exists.
-pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &ChangeEntry, unit: &Step) -> ServiceRow {
+pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &ChangeEntry, step: &Step) -> ServiceRow {
     let at = entry.slot.labels.at.or(entry.slot.created);
     ServiceRow {
-        group: group.clone(),
-        service: None,
-        name: unit.name.clone(),
-        member: unit.member.clone(),
-        label: label(view, group, &unit.name, &unit.member),
-        host: (group.kind == GroupKind::Database && !unit.hosts.is_empty()).then(|| clean(&unit.hosts)),
-        nested: group.kind != GroupKind::Service && view.flat.is_none(),
+        host: (group.kind == GroupKind::Database && !step.hosts.is_empty()).then(|| clean(&step.hosts)),
         state: HealthState::Missing,
         loss: ServiceLoss::Whole,
-        running: 0,
-        desired: 0,
-        fresh: 0,
-        image: left_by(entry, unit),
-        pin: None,
-        marks: Vec::new(),
-        is_old: is_old(view.world),
-        since: None,
-        since_is_least: false,
-        changed: Some(RecentServiceChange::Gone { sum: clean(&entry.slot.labels.sum), at }),
-        wrong: None,
-        membership: None,
-        lines: 1,
-        cluster: view.flat.map(clean),
+        image: left_by(entry, step),
+        changed: Some(RecentServiceChange::Gone { summary: clean(&entry.slot.labels.sum), at }),
+        ..bare_row(view, group, &step.name, step.member.clone())
     }
 }
 
@@ -142,19 +123,16 @@ fn left_by(entry: &ChangeEntry, step: &Step) -> String {
     if moved || step.action == StepAction::None { to } else { from }
 }
 
-fn changed(
-    view: &FleetRowsInput<'_>,
-    group: &GroupKey,
-    service: &Service,
-    health: &Health,
-) -> Option<RecentServiceChange> {
-    let history = view.world.history(group);
-    if let Some(entry) = history.unfinished().filter(|_| group.kind == GroupKind::Service) {
+fn changed(view: &FleetRowsInput<'_>, group: &GroupKey, service: &Service) -> Option<RecentServiceChange> {
+    if group.kind == GroupKind::Service
+        && let Some(entry) = view.world.history(group).unfinished()
+    {
         return Some(RecentServiceChange::Unfinished(changes::describe(entry)));
     }
     if let Some(returned) = returned::of(view.world, group, service) {
         return Some(RecentServiceChange::Returned(Box::new(returned)));
     }
+    let health = view.world.health(&service.id)?;
     if health.engine_rolled_back {
         let update = service.update.as_ref();
         let at = update.and_then(|update| update.completed.or(update.started));
@@ -194,11 +172,8 @@ fn problem(view: &FleetRowsInput<'_>, service: &Service, health: &Health) -> Opt
     if health.state == HealthState::NodeDown {
         return Some(node_down(view, service));
     }
-    if let Some(left) = left(view, health) {
-        return Some(left);
-    }
-    if let Some(crashes) = crashes(health) {
-        return Some(crashes);
+    if let Some(problem) = left(view, health).or_else(|| crashes(health)) {
+        return Some(problem);
     }
     if let Some(error) = &health.error {
         let text = short_error(&error.text, &error.image);
@@ -206,30 +181,18 @@ fn problem(view: &FleetRowsInput<'_>, service: &Service, health: &Health) -> Opt
         let waits = health.waits.as_deref().is_some_and(|waits| waits == error.text);
         return Some(ServiceProblem { text, brief: String::new(), waits, cause, at: error.at });
     }
-    let waits = health.waits.as_deref().map(|text| ServiceProblem {
-        text: clean(text),
-        brief: String::new(),
-        waits: true,
-        cause: None,
-        at: health.since,
-    });
-    waits.or_else(|| {
-        let text = match health.state {
-            HealthState::Paused => service.update.as_ref().map(|update| clean(&update.message))?,
-            HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting
-                if view.world.knows_history(&service.id) =>
-            {
-                "tasks keep ending, without an error of their own".to_owned()
-            }
-            HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting => {
-                "tasks keep exiting; loading their errors …".to_owned()
-            }
-            HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
-            _ => return None,
-        };
-        let waits = health.state == HealthState::Pending;
-        Some(ServiceProblem { text, brief: String::new(), waits, cause: None, at: None })
-    })
+    if let Some(text) = &health.waits {
+        return Some(ServiceProblem { text: clean(text), waits: true, at: health.since, ..ServiceProblem::default() });
+    }
+    let is_failing = matches!(health.state, HealthState::Failing | HealthState::CrashLoop | HealthState::Restarting);
+    let text = match health.state {
+        HealthState::Paused => clean(&service.update.as_ref()?.message),
+        HealthState::Pending => format!("{}/{} tasks running", health.running, health.desired),
+        _ if !is_failing => return None,
+        _ if view.world.knows_history(&service.id) => "tasks keep ending, without an error of their own".to_owned(),
+        _ => "tasks keep exiting; loading their errors …".to_owned(),
+    };
+    Some(ServiceProblem { text, waits: health.state == HealthState::Pending, ..ServiceProblem::default() })
 }
 
 /// Describes crashes in figures, if they are the present problem and the engine's error says less.
@@ -271,17 +234,13 @@ fn left(view: &FleetRowsInput<'_>, health: &Health) -> Option<ServiceProblem> {
         return None;
     }
     let nodes = health.left.iter().filter_map(|id| view.world.nodes.get(id));
-    let names = |down: bool| {
-        let of = nodes.clone().filter(|node| (node.state == NodeState::Down) == down);
-        of.map(|node| clean(&node.hostname)).collect::<Vec<_>>()
-    };
-    let (down, drained) = (names(true), names(false));
     let mut parts = Vec::new();
-    if !down.is_empty() {
-        parts.push(format!("{} down", are(&down)));
-    }
-    if !drained.is_empty() {
-        parts.push(format!("{} drained", are(&drained)));
+    for (is_down, word) in [(true, "down"), (false, "drained")] {
+        let affected = nodes.clone().filter(|node| (node.state == NodeState::Down) == is_down);
+        let hosts: Vec<_> = affected.map(|node| clean(&node.hostname)).collect();
+        if !hosts.is_empty() {
+            parts.push(format!("{} {word}", are(&hosts)));
+        }
     }
     let then = waits.map_or_else(|| format!("{}/{} tasks running", health.running, health.desired), clean);
     let at = health.error.as_ref().map_or(health.since, |error| error.at);
