@@ -59,7 +59,7 @@ fn entries_of(
             }
             // A record goes by its own group: a damaged slot may name the record of another.
             AuditedContent::Record(record) if record.plan.group == group => {
-                changes.extend(config.name.strip_prefix(RECORD))
+                changes.extend(config.name.strip_prefix(RECORD));
             }
             _ => {}
         }
@@ -73,4 +73,21 @@ fn entries_of(
         repair: JournalRepair::Remove,
     });
     Some(VanishedGroup { entries: entries.collect(), group, unfinished })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sample::NOW;
+    use crate::swarm::world::{ApiList, Observation};
+
+    #[test]
+    fn only_a_complete_list_of_services_shows_that_a_group_has_vanished() {
+        let (mut world, group) = (World::default(), GroupKey::parse("stack/shop").unwrap());
+        assert!(!world.has_vanished(&group));
+        world.apply(Observation::Services(Vec::new()), NOW);
+        assert!(world.has_vanished(&group));
+        world.apply(Observation::Unreadable(ApiList::Services, 1), NOW);
+        assert!(!world.has_vanished(&group));
+    }
 }

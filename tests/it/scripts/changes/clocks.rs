@@ -1,5 +1,8 @@
 //! Operators whose clocks differ from that of the managers. All other scripts have one clock.
 
+use pinnace_core::swarm::world::Observation;
+use pinnace_core::time::Time;
+
 use crate::scripts::rollouts::meddle;
 use crate::scripts::*;
 
@@ -90,6 +93,16 @@ async fn a_live_owner_is_running_whatever_the_clocks_say() {
                 assert!(said.err.contains("stack/shop is running"), "{node}, {seconds} s ahead: {said:?}");
             }
         }
+        // The simulated managers share a clock, so the date of a leader that is an hour behind is put in by hand.
+        let follower = swarm.at("node-2");
+        let cluster = &follower.given.cluster;
+        let (mut world, now) = (cluster.world().await.unwrap(), cluster.docker.clock().now());
+        let mut slots = cluster.journal.slots().await.unwrap();
+        slots[0].written = Some(Time(now.0 - 3_600_000));
+        world.apply(Observation::Slots(Vec::new()), now);
+        world.apply(Observation::Slots(slots), now);
+        cluster.check_owners(&mut world).await;
+        assert_eq!(world.unfinished().next().unwrap().outcome(), "running");
     });
     applied.exit(0);
 }

@@ -70,7 +70,7 @@ fn set(contract: &mut Contract, entry: &TomlEntry<'_>, mistakes: &mut Vec<Contra
         "description" => contract.description = string(entry)?,
         "tag" => contract.tags = list(entry, text_glob, mistakes),
         "immutable" => {
-            contract.immutable = entry.value.as_bool().ok_or_else(|| bad(entry, "must be true or false", ""))?
+            contract.immutable = entry.value.as_bool().ok_or_else(|| bad(entry, "must be true or false", ""))?;
         }
         "platforms" => contract.platforms = list(entry, platform, mistakes),
         "size" => contract.most = Some(bytes(entry)?),

@@ -76,7 +76,7 @@ fn read_style<'a>(entry: &TomlEntry<'a>, warnings: &mut Vec<ConfigWarning>) -> U
             "fg" => style.fg = keep(NamedColor::read(&part), warnings),
             "bg" => style.bg = keep(NamedColor::read(&part), warnings),
             "modifiers" if part.value.is_array() => {
-                style.modifiers.extend(read_each(&part.items(), modifier, warnings))
+                style.modifiers.extend(read_each(&part.items(), modifier, warnings));
             }
             "modifiers" => warnings.push(part.mistyped("a list such as [\"bold\"]")),
             _ => warnings.push(part.unknown("key", ["fg", "bg", "modifiers"])),
