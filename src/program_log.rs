@@ -14,7 +14,6 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::background_writer::BackgroundWriter;
-use crate::console::event_loop::MsgSender;
 use crate::out::Out;
 use pinnace_core::plan::finding::Severity;
 use pinnace_core::text::sanitize::{clean, cut};
@@ -36,7 +35,7 @@ static TROUBLE: Mutex<Trouble> = Mutex::new(Trouble { text: None, console: None 
 
 struct Trouble {
     text: Option<String>,
-    console: Option<MsgSender>,
+    console: Option<Box<dyn Fn(Msg) -> bool + Send>>,
 }
 
 /// The running log.
@@ -78,17 +77,17 @@ impl Drop for ProgramLog {
 }
 
 /// Shows problems of the log in the console from now on, and the one that was already reported.
-pub fn report_to(console: &MsgSender) {
+pub fn report_to(send: impl Fn(Msg) -> bool + Send + 'static) {
     let mut trouble = TROUBLE.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(text) = &trouble.text {
-        console.send(notice(text));
+        send(notice(text));
     }
-    trouble.console = Some(console.clone());
+    trouble.console = Some(Box::new(send));
 }
 
 fn report(text: String) {
     let mut trouble = TROUBLE.lock().unwrap_or_else(PoisonError::into_inner);
-    if !trouble.console.as_ref().is_some_and(|console| console.send(notice(&text))) {
+    if !trouble.console.as_ref().is_some_and(|send| send(notice(&text))) {
         Out::Standard.note(&clean(&format!("warning: {text}")));
     }
     trouble.text = Some(text);

@@ -88,7 +88,7 @@ pub struct PinEditArgs {
 /// What `plan` and `apply` change.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Pins")]
-pub struct WishArgs {
+pub struct PinArgs {
     #[command(flatten)]
     pub edit: PinEditArgs,
     /// Resolve drift: update the services to their pins, or accept what they run, also if it was rolled back
@@ -100,7 +100,7 @@ pub struct WishArgs {
     pub update: Option<UpdateLevel>,
 }
 
-impl WishArgs {
+impl PinArgs {
     pub fn is_some(&self) -> bool {
         self.edit.is_some() || self.drift.is_some() || self.update.is_some()
     }
@@ -402,7 +402,7 @@ pub enum Verb {
         /// Group or service whose pins are edited
         group: String,
         #[command(flatten)]
-        wish: WishArgs,
+        pin_args: PinArgs,
         #[command(flatten)]
         plan: PlanArgs,
         /// Save the plan to this file for `pinnace apply FILE`; `-` is standard output
@@ -419,7 +419,7 @@ pub enum Verb {
         #[arg(value_name = "GROUP|FILE")]
         group: String,
         #[command(flatten)]
-        wish: WishArgs,
+        pin_args: PinArgs,
         #[command(flatten)]
         plan: PlanArgs,
         #[command(flatten)]

@@ -24,23 +24,19 @@ const LAST_CALLS: Duration = Duration::from_secs(1);
 
 /// Runs a verb on all clusters that the command line names. A line waits two seconds for earlier ones, so a cluster that hangs
 /// delays no other; a cluster that fails is named.
-pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let (sender, mut lines) = mpsc::unbounded_channel();
-    let choices = choose(stage)?;
+    let choices = choose(cli)?;
     let mut ends =
         ClusterEnds { running: choices.iter().map(|choice| choice.name.clone()).collect(), ..ClusterEnds::default() };
     let ask = |choice: ClusterChoice| {
         let (cluster, lines) = (choice.name.clone(), sender.clone());
         let out = Out::Merged(ClusterLines { cluster: cluster.clone(), lines });
-        async move { (cluster, run_on_one(stage, choice, out, verb).await) }
+        async move { (cluster, run_on_one(cli, choice, out, verb).await) }
     };
     let mut running: FuturesUnordered<_> = choices.into_iter().map(ask).collect();
-    let mut merger = LineMerger {
-        out: &stage.out,
-        json: wants_json(verb),
-        clock: Clock::tokio(),
-        waiting: ReorderBuffer::default(),
-    };
+    let mut merger =
+        LineMerger { out: &cli.out, json: wants_json(verb), clock: Clock::tokio(), waiting: ReorderBuffer::default() };
     let mut ticks = tokio::time::interval(TICK);
     let mut deadline = None;
     loop {
@@ -53,7 +49,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
                     if matches!((verb, &done), (Verb::Events(asked), Some(Ok(_))) if asked.follow) {
                         deadline = deadline.or_else(|| Some(Instant::now() + LAST_CALLS));
                     }
-                    ends.take(&stage.out, cluster, done);
+                    ends.take(&cli.out, cluster, done);
                 }
             },
             () = sleep_until(deadline.unwrap_or_else(Instant::now)), if deadline.is_some() => break,
@@ -68,7 +64,7 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         merger.take(line);
     }
     merger.print_rest();
-    Ok(ends.exit(&stage.out))
+    Ok(ends.exit(&cli.out))
 }
 
 /// The ends of a verb on each cluster.

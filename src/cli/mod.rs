@@ -97,19 +97,19 @@ pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestCon
 async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>) -> Exit {
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name(args.verb.as_ref()));
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
-    let stage = CliContext { common: args.common, out, given, choice: None };
+    let cli = CliContext { common: args.common, out, given, choice: None };
     let done = match args.verb.unwrap_or(Verb::Console(args.console)) {
         _ if is_misplaced => Err(usage("`--record` is for the console", "use it as `pinnace --record FILE`")),
-        one if stage.common.names_several() && several_clusters::reads_each(&one) => {
-            Box::pin(several_clusters::run(&stage, &one)).await
+        one if cli.common.names_several() && several_clusters::reads_each(&one) => {
+            Box::pin(several_clusters::run(&cli, &one)).await
         }
-        one if stage.common.names_several() && matches!(one, Verb::Logs(_) | Verb::Events(_)) => {
-            Box::pin(merged_lines::run(&stage, &one)).await
+        one if cli.common.names_several() && matches!(one, Verb::Logs(_) | Verb::Events(_)) => {
+            Box::pin(merged_lines::run(&cli, &one)).await
         }
-        one => Box::pin(verb(&stage, one)).await,
+        one => Box::pin(verb(&cli, one)).await,
     };
-    let exit = done.unwrap_or_else(|failure| failure.report(&stage.out));
-    let exit = with_output(exit, &stage.out);
+    let exit = done.unwrap_or_else(|failure| failure.report(&cli.out));
+    let exit = with_output(exit, &cli.out);
     tracing::info!("ended with exit code {}", exit as u8);
     exit
 }
@@ -125,69 +125,69 @@ fn name(verb: Option<&Verb>) -> String {
     all.split(|one: char| !one.is_alphanumeric()).next().unwrap_or_default().to_lowercase()
 }
 
-async fn verb(stage: &CliContext, verb: Verb) -> Result<Exit, Failure> {
+async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
     match verb {
-        Verb::Console(shown) => Box::pin(console(stage, shown.record)).await,
-        Verb::Demo(shown) => Box::pin(demo::run(&stage.common, shown.record)).await,
-        Verb::Replay { file } => replay::run(&stage.out, &file).await,
-        Verb::Status { group, ask, json } => status::run(stage, group.as_deref(), ask, json).await,
-        Verb::Logs(args) => Box::pin(logs::run(stage, &args)).await,
-        Verb::Where(asked) => Box::pin(image_search::run(stage, &asked)).await,
-        Verb::Why { target, json } => why::run(stage, &target, json).await,
-        Verb::Outdated(asked) => Box::pin(images::outdated::run(stage, &asked)).await,
-        Verb::Keep(asked) => Box::pin(images::keep::run(stage, &asked)).await,
+        Verb::Console(shown) => Box::pin(console(cli, shown.record)).await,
+        Verb::Demo(shown) => Box::pin(demo::run(&cli.common, shown.record)).await,
+        Verb::Replay { file } => replay::run(&cli.out, &file).await,
+        Verb::Status { group, ask, json } => status::run(cli, group.as_deref(), ask, json).await,
+        Verb::Logs(args) => Box::pin(logs::run(cli, &args)).await,
+        Verb::Where(asked) => Box::pin(image_search::run(cli, &asked)).await,
+        Verb::Why { target, json } => why::run(cli, &target, json).await,
+        Verb::Outdated(asked) => Box::pin(images::outdated::run(cli, &asked)).await,
+        Verb::Keep(asked) => Box::pin(images::keep::run(cli, &asked)).await,
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
-            Box::pin(change::stack_file::write(stage, &group, &file, json)).await
+            Box::pin(change::stack_file::write(cli, &group, &file, json)).await
         }
         Verb::Check { group: Some(group), stack_file: Some(file), json, .. } => {
-            Box::pin(change::stack_file::check(stage, &group, &file, json)).await
+            Box::pin(change::stack_file::check(cli, &group, &file, json)).await
         }
-        Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(stage, &group, json).await,
-        Verb::Pins { group, json, .. } => show_pins::run(stage, group.as_deref(), json).await,
-        Verb::Check { explain: Some(code), json, .. } => check::explain(&stage.out, &code, json),
+        Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
+        Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,
+        Verb::Check { explain: Some(code), json, .. } => check::explain(&cli.out, &code, json),
         Verb::Check { group, edit, json, .. } => {
-            Box::pin(check::run(stage, &group.unwrap_or_default(), &edit, json)).await
+            Box::pin(check::run(cli, &group.unwrap_or_default(), &edit, json)).await
         }
-        Verb::Plan { group, wish, plan: options, out, json } => {
-            Box::pin(plan::run(stage, &group, &wish, &options, out.as_deref(), json)).await
+        Verb::Plan { group, pin_args, plan: options, out, json } => {
+            Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref(), json)).await
         }
-        Verb::Apply { group, wish, plan: options, apply: how, dry_run, json } => {
-            Box::pin(apply::apply(stage, &group, &wish, &options, &how, (dry_run, json))).await
+        Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
+            Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
         Verb::Rollback { target, to, choice, args } => {
-            Box::pin(apply::rollback(stage, &target, to.as_deref(), choice.options(), &args)).await
+            Box::pin(apply::rollback(cli, &target, to.as_deref(), choice.options(), &args)).await
         }
         Verb::Redeploy { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
-            Box::pin(apply::redeploy(stage, &target, by, &args)).await
+            Box::pin(apply::redeploy(cli, &target, by, &args)).await
         }
-        Verb::Node { verb } => Box::pin(node::run(stage, &verb)).await,
-        Verb::Scale(args) => Box::pin(scale::run(stage, &args)).await,
+        Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,
+        Verb::Scale(args) => Box::pin(scale::run(cli, &args)).await,
         Verb::Resume { change, choice, apply: how, json } => {
-            Box::pin(resume::run(stage, &change, &choice, &how, json)).await
+            Box::pin(resume::run(cli, &change, &choice, &how, json)).await
         }
-        Verb::Record { follow: true, json, .. } => Box::pin(events::record_all(stage, json)).await,
+        Verb::Record { follow: true, json, .. } => Box::pin(events::record_all(cli, json)).await,
         Verb::Record { group, ack_cluster, json, .. } => {
-            record::run(stage, group.as_deref(), ack_cluster.as_deref(), json).await
+            record::run(cli, group.as_deref(), ack_cluster.as_deref(), json).await
         }
-        Verb::Inspect(asked) => Box::pin(inspect::run(stage, &asked)).await,
-        Verb::Config { verb, json } => config::run(stage, verb, json),
-        Verb::Keys { keymap, json } => config::keys(stage, keymap.as_deref(), json),
-        Verb::Completions { shell } => completion::print_script(&stage.out, shell),
-        Verb::Man => completion::print_manual(&stage.out),
+        Verb::Inspect(asked) => Box::pin(inspect::run(cli, &asked)).await,
+        Verb::Config { verb, json } => config::run(cli, verb, json),
+        Verb::Keys { keymap, json } => config::keys(cli, keymap.as_deref(), json),
+        Verb::Completions { shell } => completion::print_script(&cli.out, shell),
+        Verb::Man => completion::print_manual(&cli.out),
         Verb::Sim(asked) => sim::run(&asked).await,
-        Verb::Journal { verb: JournalVerb::Check { json } } => journal::check(stage, json).await,
+        Verb::Journal { verb: JournalVerb::Check { json } } => journal::check(cli, json).await,
         Verb::Journal { verb: JournalVerb::Repair { yes, ack_cluster, json } } => {
-            journal::repair(stage, yes, ack_cluster.as_deref(), json).await
+            journal::repair(cli, yes, ack_cluster.as_deref(), json).await
         }
-        Verb::Events(asked) => Box::pin(events::run(stage, &asked)).await,
-        Verb::Report(asked) => Box::pin(past::report::run(stage, &asked)).await,
-        Verb::History { what, json } => history::run(stage, what.as_deref(), json).await,
+        Verb::Events(asked) => Box::pin(events::run(cli, &asked)).await,
+        Verb::Report(asked) => Box::pin(past::report::run(cli, &asked)).await,
+        Verb::History { what, json } => history::run(cli, what.as_deref(), json).await,
     }
 }
 
-async fn console(stage: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
-    let parts = ConsoleSetup { record, ..console_clusters::console_setup(stage)? };
+async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Failure> {
+    let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
     let shown = crate::console::console(parts).await;
     shown.map_err(|error| usage(error.to_string(), "use `pinnace status` or another verb: they need no terminal"))?;
     Ok(Exit::Done)

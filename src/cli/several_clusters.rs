@@ -93,16 +93,16 @@ impl ClusterAnswer {
 ///
 /// # Errors
 /// If the clusters cannot be determined, or none of them has what the verb is about.
-pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
-    let choices = choose(stage)?;
+pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
+    let choices = choose(cli)?;
     let count = choices.len();
-    let ask = |(at, choice)| async move { (at, Box::pin(answer(stage, choice, verb)).await) };
+    let ask = |(at, choice)| async move { (at, Box::pin(answer(cli, choice, verb)).await) };
     let mut running: FuturesUnordered<_> = choices.into_iter().enumerate().map(ask).collect();
     let mut answers = Vec::new();
     while let Some((at, answer)) = running.next().await {
         let Some(answer) = answer else { continue };
         if !wants_json(verb) {
-            answer.print(&stage.out);
+            answer.print(&cli.out);
         }
         answers.push((at, answer));
     }
@@ -113,48 +113,48 @@ pub async fn run(stage: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         answers.iter().filter(|(_, answer)| answer.is_hole()).map(|(_, answer)| clean(&answer.cluster)).collect();
     if wants_json(verb) {
         let clusters = answers.into_iter().map(|(_, answer)| answer.into_wire()).collect();
-        stage.out.json(&SeveralClustersOutput { clusters });
+        cli.out.json(&SeveralClustersOutput { clusters });
     } else if !holes.is_empty() {
-        stage.out.line(&format!("no answer from {} of {count} clusters: {}", holes.len(), holes.join(", ")));
+        cli.out.line(&format!("no answer from {} of {count} clusters: {}", holes.len(), holes.join(", ")));
     }
     Ok(exit)
 }
 
 /// Returns the clusters that the command line names.
-pub fn choose(stage: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
-    let choices = if stage.given.is_empty() {
-        clusters::several(&stage.common, &stage.configuration()?.settings)?
+pub fn choose(cli: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
+    let choices = if cli.given.is_empty() {
+        clusters::several(&cli.common, &cli.configuration()?.settings)?
     } else {
-        clusters::given(&stage.common, &stage.given)
+        clusters::given(&cli.common, &cli.given)
     };
     if choices.is_empty() { Err(usage("no cluster has this name", "run `docker context ls`")) } else { Ok(choices) }
 }
 
 /// Returns the answer of one cluster; `None` if [`run_on_one`] has none.
-async fn answer(stage: &CliContext, choice: ClusterChoice, verb: &Verb) -> Option<ClusterAnswer> {
+async fn answer(cli: &CliContext, choice: ClusterChoice, verb: &Verb) -> Option<ClusterAnswer> {
     let (cluster, kept) = (choice.name.clone(), Arc::new(Mutex::default()));
-    let done = run_on_one(stage, choice, Out::Kept(Arc::clone(&kept)), verb).await?;
+    let done = run_on_one(cli, choice, Out::Kept(Arc::clone(&kept)), verb).await?;
     let (text, notes) = std::mem::take(&mut *kept.lock().unwrap_or_else(PoisonError::into_inner));
     Some(ClusterAnswer { cluster, done, text, notes })
 }
 
 /// Runs a verb on one cluster; `None` for a Docker context that nobody named, and whose engine is in no swarm.
 pub async fn run_on_one(
-    stage: &CliContext,
+    cli: &CliContext,
     choice: ClusterChoice,
     out: Out,
     one: &Verb,
 ) -> Option<Result<Exit, Failure>> {
     let is_unnamed = choice.is_unnamed;
-    let own = CliContext { choice: Some(choice), out, ..stage.clone() };
+    let own = CliContext { choice: Some(choice), out, ..cli.clone() };
     let done = verb(&own, one.clone()).await;
     let is_left_out = is_unnamed && done.is_err() && is_outside_swarms(&own).await;
     (!is_left_out).then_some(done)
 }
 
 /// Returns whether an engine answers and is in no swarm: it then runs no services.
-pub async fn is_outside_swarms(stage: &CliContext) -> bool {
-    let Ok(session) = Session::open(stage) else { return false };
+pub async fn is_outside_swarms(cli: &CliContext) -> bool {
+    let Ok(session) = Session::open(cli) else { return false };
     session.cluster.docker.info().await.is_ok_and(|info| info.state == "inactive")
 }
 

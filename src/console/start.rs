@@ -136,7 +136,8 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
         let text = format!("internal error of pinnace: {panic}");
         told.send(Msg::Notice(Notice { at: clock::now(), severity: Severity::Error, text, hint: String::new() }));
     });
-    program_log::report_to(&inbox);
+    let notices = inbox.clone();
+    program_log::report_to(move |notice| notices.send(notice));
     event_loop::watch_signals(handle, &inbox)?;
     let clusters = parts.clusters.iter().map(listed);
     let settings = parts.config.settings.clone();

@@ -139,7 +139,7 @@ fn databases(data: &[u8]) {
         assert!(
             member.role() == "primary"
                 || member.streams == Some(true)
-                || matches!(cluster.gate(&one.service.id, None), patroni::Gate::Waits(_))
+                || matches!(cluster.gate(&one.service.id, None), patroni::MemberCheck::Waits(_))
         );
     }
     let answers = Answers {

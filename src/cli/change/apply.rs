@@ -2,7 +2,6 @@
 
 use super::{plan_text, progress_text};
 use std::path::Path;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
@@ -14,7 +13,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
 use pinnace_core::change::admission::{Admitted, Need};
-use pinnace_core::change::{OnFailure, OperatorCommand, Progress, SentCommand};
+use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{
@@ -32,17 +31,17 @@ use pinnace_engine::execute::{
 
 /// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
 pub async fn apply(
-    stage: &CliContext,
+    cli: &CliContext,
     group: &str,
-    wish: &crate::cli::args::WishArgs,
+    pin_args: &crate::cli::args::PinArgs,
     ways: &PlanArgs,
     how: &SharedApplyArgs,
     (dry_run, json): (bool, bool),
 ) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
-        if wish.is_some() || ways.is_some() {
+        if pin_args.is_some() || ways.is_some() {
             let hint = "plan again with them: `pinnace plan GROUP --pin … --out FILE`";
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
         }
@@ -60,7 +59,7 @@ pub async fn apply(
         }
         drawn
     } else {
-        super::plan::of_wish(&session, &mut world, group, wish, ways).await?
+        super::plan::of_pins(&session, &mut world, group, pin_args, ways).await?
     };
     if dry_run {
         return drawn.show(&session, None, how.settle, json);
@@ -70,13 +69,13 @@ pub async fn apply(
 
 /// Plans a rollback and applies it.
 pub async fn rollback(
-    stage: &CliContext,
+    cli: &CliContext,
     target: &str,
     to: Option<&str>,
     rollback: RollbackOptions,
     how: &PlanApplyArgs,
 ) -> Result<Exit, Failure> {
-    towards(stage, target, how, rollback, |world, group, scope| {
+    towards(cli, target, how, rollback, |world, group, scope| {
         let to = to.map(|to| RollbackChoice::read(to, world.history(&group)));
         Goal::Back { group, scope, to }
     })
@@ -84,24 +83,19 @@ pub async fn rollback(
 }
 
 /// Plans a redeploy and applies it.
-pub async fn redeploy(
-    stage: &CliContext,
-    target: &str,
-    by: RedeployImage,
-    how: &PlanApplyArgs,
-) -> Result<Exit, Failure> {
-    towards(stage, target, how, RollbackOptions::default(), |_, group, scope| Goal::Redeploy { group, scope, by }).await
+pub async fn redeploy(cli: &CliContext, target: &str, by: RedeployImage, how: &PlanApplyArgs) -> Result<Exit, Failure> {
+    towards(cli, target, how, RollbackOptions::default(), |_, group, scope| Goal::Redeploy { group, scope, by }).await
 }
 
 /// Plans the goal for a target, and applies it unless it has only to be shown or saved.
 async fn towards(
-    stage: &CliContext,
+    cli: &CliContext,
     target: &str,
     how: &PlanApplyArgs,
     rollback: RollbackOptions,
     goal: impl FnOnce(&World, GroupKey, Scope) -> Goal,
 ) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, target)?;
     let goal = goal(&world, group, scope);
@@ -144,19 +138,15 @@ pub async fn carry_out(
 
 /// Returns the options for applying a change: the defaults for its group, and the flags over them.
 fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs) -> ExecuteOptions {
-    let mut options =
-        ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, default_policy(group, false));
-    options.mode.step = how.step;
-    options.mode.on_failure = match how.on_failure {
-        Some(OnFailureArg::RollBackAll) => OnFailure::RollBackAll,
-        Some(OnFailureArg::RollBackUnit) => OnFailure::RollBackUnit,
-        Some(OnFailureArg::Stop) => OnFailure::Stop,
-        Some(OnFailureArg::Continue) => OnFailure::Continue,
-        None => options.mode.on_failure,
-    };
-    options.settle = planning::settle(session, how.settle);
-    options.stuck = how.stuck.map_or(options.stuck, Duration::from_secs);
-    options
+    let on_failure = how.on_failure.map(|chosen| match chosen {
+        OnFailureArg::RollBackAll => OnFailure::RollBackAll,
+        OnFailureArg::RollBackUnit => OnFailure::RollBackUnit,
+        OnFailureArg::Stop => OnFailure::Stop,
+        OnFailureArg::Continue => OnFailure::Continue,
+    });
+    let mode = ExecutionPolicy { step: how.step, ..default_policy(group, false) };
+    let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
+    ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen)
 }
 
 /// Explains why a change cannot be taken over.

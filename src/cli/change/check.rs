@@ -17,8 +17,8 @@ use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
-pub async fn run(stage: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
     let edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;

@@ -10,7 +10,7 @@ use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::selector;
 
 /// Plans a change of nodes, and applies it unless it has only to be shown or saved.
-pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
     let (action, how) = match verb {
         NodeVerb::Drain(how) => (NodeAction::Drain, how),
         NodeVerb::Pause(how) => (NodeAction::Pause, how),
@@ -19,7 +19,7 @@ pub async fn run(stage: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
         NodeVerb::Demote(how) => (NodeAction::Demote, how),
         NodeVerb::Rm(how) => (NodeAction::Remove, how),
     };
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let mut ids: Vec<NodeId> = Vec::new();
     for name in &how.nodes {

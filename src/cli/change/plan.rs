@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::planning::PlanWithInput;
 use super::{pin_edit, update};
-use crate::cli::args::{DriftChoice, PlanArgs, WishArgs};
+use crate::cli::args::{DriftChoice, PinArgs, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use pinnace_core::plan::finding::gathered;
@@ -14,38 +14,38 @@ use pinnace_core::swarm::world::World;
 
 /// Prints the plan, and saves it to `out` if given; an error among its findings is exit code 1.
 pub async fn run(
-    stage: &CliContext,
+    cli: &CliContext,
     group: &str,
-    wish: &WishArgs,
+    pin_args: &PinArgs,
     ways: &PlanArgs,
     out: Option<&Path>,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
-    of_wish(&session, &mut world, group, wish, ways).await?.show(&session, out, None, json)
+    of_pins(&session, &mut world, group, pin_args, ways).await?.show(&session, out, None, json)
 }
 
 /// Plans what the command line asks for: an edit of the pins, the resolution of drift, or the newest images.
 ///
 /// # Errors
 /// If it names something unknown, or the record in force cannot be read.
-pub async fn of_wish(
+pub async fn of_pins(
     session: &Session,
     world: &mut World,
     target: &str,
-    wish: &WishArgs,
+    pin_args: &PinArgs,
     ways: &PlanArgs,
 ) -> Result<PlanWithInput, Failure> {
     let (group, scope) = selector::target(world, target)?;
-    if let Some(level) = wish.update {
+    if let Some(level) = pin_args.update {
         return Box::pin(update::plan(session, world, (&group, &scope), level, ways)).await;
     }
-    if let Some(drift) = wish.drift {
+    if let Some(drift) = pin_args.drift {
         let how = if drift == DriftChoice::ToPin { DriftResolution::Back } else { DriftResolution::Accept };
         return PlanWithInput::up(session, world, Goal::Drift { group, scope, how }, ways).await;
     }
-    let edited = pin_edit::edited(session, world, (&group, &scope), &wish.edit).await?;
+    let edited = pin_edit::edited(session, world, (&group, &scope), &pin_args.edit).await?;
     let goal = Goal::Pins { group, text: edited.text, set: edited.set };
     let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
     if !edited.remarks.is_empty() {

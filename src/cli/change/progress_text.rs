@@ -74,13 +74,14 @@ impl Printer<'_> {
 
     fn event(&mut self, event: &ChangeEvent, progress: &Progress) {
         match &event.kind {
-            ChangeEventKind::Tasks { unit, waits, .. } => {
-                let lead = if waits.starts_with("waiting ") { "" } else { "waiting: " };
-                let text = format!("{}: {lead}{waits}", self.name(*unit));
+            ChangeEventKind::Tasks { unit, wait: Some(wait), .. } => {
+                let text = format!("{}: {}", self.name(*unit), wait.standalone());
                 let known = self.wait.take().filter(|wait| wait.text == text);
-                self.wait = known.or((!waits.is_empty()).then_some(Wait { text, since: event.at, is_told: false }));
+                self.wait = known.or(Some(Wait { text, since: event.at, is_told: false }));
             }
-            ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => self.wait = None,
+            ChangeEventKind::Tasks { .. } | ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => {
+                self.wait = None
+            }
             _ => {}
         }
         if let Some(text) = self.describe(&event.kind, progress) {
@@ -115,9 +116,8 @@ impl Printer<'_> {
             }
             ChangeEventKind::Failed { unit, why, .. } => about(unit, &format!("failed: {why}")),
             ChangeEventKind::Trouble { text } if text.is_empty() => return None,
-            ChangeEventKind::Trouble { text }
-                if plan.ends_hold.as_ref().is_some_and(|hold| text.contains(&hold.describe())) =>
-            {
+            // Only the end of a hold comes before the claim, and the plan has shown it.
+            ChangeEventKind::Trouble { text } if progress.begun.is_none() => {
                 format!("{text} …")
             }
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
@@ -133,6 +133,8 @@ impl Printer<'_> {
             | ChangeEventKind::Tasks { .. }
             | ChangeEventKind::Checked { .. }
             | ChangeEventKind::Asked { .. }
+            | ChangeEventKind::Preferred { .. }
+            | ChangeEventKind::Halted { .. }
             | ChangeEventKind::Withdrawn
             | ChangeEventKind::Hold { .. }
             | ChangeEventKind::Announced { .. }

@@ -10,7 +10,7 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out;
 use pinnace_core::change::admission::{Need, Request};
 use pinnace_core::change::{
-    self, CommandContext, OperatorCommand, Progress, WAITS, contradicted, contradiction_note, edited_by_others,
+    self, CommandContext, OperatorCommand, Progress, contradicted, contradiction_note, edited_by_others,
 };
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::{ChangeEntry, STILL, find_change};
@@ -26,13 +26,13 @@ const EARLIER: usize = 20;
 
 /// Takes over an unfinished change and carries out the choice; without a choice, prints the choices.
 pub async fn run(
-    stage: &CliContext,
+    cli: &CliContext,
     change: &str,
     choice: &ResumeChoice,
     how: &SharedApplyArgs,
     json: bool,
 ) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     if order(*choice).is_none() {
         session.cluster.check_owners(&mut world).await;
@@ -54,15 +54,17 @@ pub async fn run(
     session.cluster.learn(&[FactQuery::Record(slot.change.clone())].into(), &mut world, &mut Facts::default()).await?;
     let record =
         world.histories().find_map(|history| history.find(&slot.change)).and_then(|entry| entry.record.clone());
-    let Some(record) = record else {
+    let Some(mut record) = record else {
         return Err(apply::not_taken_over(&slot.change, TakeoverRefusal::NoRecord));
     };
-    if record.plan.has_unknown_step() {
+    if slot.resumable_policy(&record).is_none() {
         if !json {
             list_steps(&session, &entry, &record);
         }
         return Err(StartRefusal::Newer { change: slot.change }.into());
     }
+    // `--json` has the plan as `apply` printed it, whatever format its policy needs.
+    record.plan.use_oldest_format();
     let Some(order) = order(*choice) else {
         let group = record.plan.group.clone();
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
@@ -89,18 +91,17 @@ pub async fn run(
 /// Prints the choices; for a held change, how its new tasks fare beside the old ones first.
 async fn offer_with_hold(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
     let slot = &entry.slot;
-    let held = slot.held_unit().and_then(|at| record.plan.steps.get(at)?.image());
-    let held = held.and_then(|step| Some((step, world.services.get(&step.service)?))).filter(|_| !json);
-    match held {
-        Some((step, service)) if !step.holds(service) => {
-            offer_end_of_hold(session, &slot.change, service);
-            return;
+    if !json
+        && let Some(step) = slot.held_unit().and_then(|at| record.plan.steps.get(at))
+        && let Some(query) = step.comparison_query()
+        && let Some(service) = world.services.get(&query.service)
+    {
+        if !step.image().is_some_and(|image| image.holds(service)) {
+            return offer_end_of_hold(session, &slot.change, service);
         }
-        Some((step, _)) => {
-            let comparison = session.cluster.compare(&step.comparison_query(), Default::default()).await;
-            comparison.inspect(|one| super::progress_text::compare(&session.out, one));
+        if let Some(comparison) = session.cluster.compare(&query, Default::default()).await {
+            super::progress_text::compare(&session.out, &comparison);
         }
-        None => {}
     }
     offer(session, entry, record, world, json);
 }
@@ -174,8 +175,8 @@ fn list_steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) {
     let (out, slot) = (&session.out, &entry.slot);
     let (group, by) = (&slot.labels.group, &slot.labels.by);
     out.line(&format!("change {} of {group} by {by} is {}", slot.change, entry.outcome()));
-    if let Some(question) = slot.labels.sum.strip_prefix(WAITS) {
-        out.line(&format!("it stopped: {question}"));
+    if let Some(question) = slot.labels.question() {
+        out.line(&format!("it stopped: {}", clean(&question.text)));
     }
     let state = |at: usize| slot.labels.units.get(at).map_or("untouched", |step| step.label());
     let rows: Vec<Vec<String>> = record

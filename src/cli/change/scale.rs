@@ -13,8 +13,8 @@ use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Service, ServiceMode};
 
 /// Plans the numbers of replicas, and applies the plan unless it has only to be shown or saved.
-pub async fn run(stage: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let goal = goal(&world, &args.replicas)?;
     let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };

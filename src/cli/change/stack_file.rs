@@ -47,8 +47,8 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
 }
 
 /// Writes the images of pins and rollbacks into a stack file; exit code 1 if the operator has to set some.
-pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     let (group, scope) = stack(&world, name)?;
@@ -97,8 +97,8 @@ pub async fn write(stage: &CliContext, name: &str, file: &Path, json: bool) -> R
 }
 
 /// Checks the images of a stack file before its deploy; an error is exit code 1.
-pub async fn check(stage: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =

@@ -15,14 +15,14 @@ use pinnace_engine::docker::EndpointInputs;
 use pinnace_tui::config::Config;
 
 /// Collects the clusters, the one that the command line selects first.
-pub fn console_setup(stage: &CliContext) -> Result<ConsoleSetup, Failure> {
-    let (config, warnings) = settings(&stage.common)?;
+pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
+    let (config, warnings) = settings(&cli.common)?;
     let of_verbs = Configuration::from((config.clone(), warnings));
-    stage.warn_of_lock(&of_verbs);
-    let session = Session::configured(stage, of_verbs)?;
+    cli.warn_of_lock(&of_verbs);
+    let session = Session::configured(cli, of_verbs)?;
     let inputs = EndpointInputs::from_env(None, None);
-    let is_named = stage.common.names_one() || inputs.names_endpoint();
-    let mut setup = ConsoleSetup { is_named, ..session.into_parts(&stage.common, config) };
+    let is_named = cli.common.names_one() || inputs.names_endpoint();
+    let mut setup = ConsoleSetup { is_named, ..session.into_parts(&cli.common, config) };
     if !is_named {
         drop_absent(&mut setup.clusters);
     }

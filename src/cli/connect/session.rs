@@ -88,41 +88,41 @@ impl Session {
     ///
     /// # Errors
     /// If no endpoint can be determined, its certificates cannot be used, or the command line names several clusters.
-    pub fn open(stage: &CliContext) -> Result<Self, Failure> {
-        if stage.choice.is_none() && stage.common.names_several() {
+    pub fn open(cli: &CliContext) -> Result<Self, Failure> {
+        if cli.choice.is_none() && cli.common.names_several() {
             return Err(usage("this command works on one cluster", "repeat it for each cluster, with --context NAME"));
         }
-        Self::configured(stage, stage.configuration()?)
+        Self::configured(cli, cli.configuration()?)
     }
 
     /// Opens a session like [`Session::open`] with this configuration, on the first of several clusters.
-    pub fn configured(stage: &CliContext, config: Configuration) -> Result<Self, Failure> {
-        let given = || clusters::given(&stage.common, &stage.given).into_iter().next();
-        let choice = match stage.choice.clone().or_else(given) {
+    pub fn configured(cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
+        let given = || clusters::given(&cli.common, &cli.given).into_iter().next();
+        let choice = match cli.choice.clone().or_else(given) {
             Some(choice) => choice,
-            None => clusters::one(&stage.common, &config.settings)?,
+            None => clusters::one(&cli.common, &config.settings)?,
         };
         match choice.reach? {
-            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, stage, config),
+            ClusterReach::Endpoint(endpoint) => Self::at(choice.name, &endpoint, cli, config),
             ClusterReach::Given(TestContext { cluster, state }) => {
                 let cluster = cluster
                     .with_state(Some(state.clone()))
                     .with_control_plane(config.settings.control_plane(&choice.name));
-                let cluster = if on_disk(&stage.common, &config) { cluster.with_local_journal() } else { cluster };
+                let cluster = if on_disk(&cli.common, &config) { cluster.with_local_journal() } else { cluster };
                 let manifest = &config.settings.manifest;
                 let (cluster, versions) = if matches!(manifest.source, VersionManifestSource::File(_)) {
-                    let versions = versions(manifest, stage.common.config.as_deref(), CacheFolder::default());
+                    let versions = versions(manifest, cli.common.config.as_deref(), CacheFolder::default());
                     (cluster.with_versions(versions.clone()), versions)
                 } else {
                     (cluster, VersionManifestLoader::default())
                 };
-                let read_only = stage.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
-                let (out, guard) = (stage.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
+                let read_only = cli.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
+                let (out, guard) = (cli.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
                 Ok(Self {
                     name: choice.name,
                     guard,
                     out,
-                    is_verbose: stage.common.verbose,
+                    is_verbose: cli.common.verbose,
                     cluster,
                     state: Some(state),
                     versions,
@@ -137,24 +137,19 @@ impl Session {
     ///
     /// # Errors
     /// The same as those of [`Session::open`], if the command line names an endpoint.
-    pub fn open_anyway(stage: &CliContext) -> Result<Self, Failure> {
-        if stage.common.names_one() || stage.common.names_several() {
-            return Self::open(stage);
+    pub fn open_anyway(cli: &CliContext) -> Result<Self, Failure> {
+        if cli.common.names_one() || cli.common.names_several() {
+            return Self::open(cli);
         }
-        let config = stage.configuration()?;
-        Self::configured(stage, config.clone()).or_else(|_| {
+        let config = cli.configuration()?;
+        Self::configured(cli, config.clone()).or_else(|_| {
             let usual = ClusterEndpoint::from(Endpoint::usual());
-            Self::at(usual.first.name.clone(), &usual, stage, config)
+            Self::at(usual.first.name.clone(), &usual, cli, config)
         })
     }
 
-    fn at(
-        name: String,
-        endpoint: &ClusterEndpoint,
-        stage: &CliContext,
-        config: Configuration,
-    ) -> Result<Self, Failure> {
-        let (common, out) = (&stage.common, stage.out.clone());
+    fn at(name: String, endpoint: &ClusterEndpoint, cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
+        let (common, out) = (&cli.common, cli.out.clone());
         let read_only = common.read_only || config.settings.read_only;
         let addresses = endpoint.addresses();
         let guard = guard_of(&config.settings, &name, &addresses, read_only);
@@ -162,7 +157,7 @@ impl Session {
         let name = table.map_or(name, |own| own.name.clone());
         let read_only = guard == WriteProtection::ReadOnly;
         // Later there is nobody to ask: the console has the terminal. Several clusters would ask at the same time.
-        if stage.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
+        if cli.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
             endpoint.first.host.log_in_at_terminal()?;
         }
         let docker = endpoint.connect(read_only)?;
@@ -174,7 +169,7 @@ impl Session {
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self { name, guard, out, is_verbose: stage.common.verbose, cluster, state, versions, config })
+        Ok(Self { name, guard, out, is_verbose: cli.common.verbose, cluster, state, versions, config })
     }
 
     /// Reads the whole swarm once.

@@ -42,19 +42,19 @@ impl ClusterSearch {
 }
 
 /// Prints where the image runs; exit code 4 if a cluster does not answer.
-pub async fn run(stage: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
     let subject = &subject(asked)?;
-    let searches = choose(stage)?.into_iter().map(|choice| Box::pin(search_cluster(stage, choice, subject)));
+    let searches = choose(cli)?.into_iter().map(|choice| Box::pin(search_cluster(cli, choice, subject)));
     let mut all: Vec<ClusterSearch> = Vec::new();
     for one in join_all(searches).await.into_iter().flatten() {
-        if !stage.common.context.is_empty() || !all.iter().any(|known| one.repeats(known)) {
+        if !cli.common.context.is_empty() || !all.iter().any(|known| one.repeats(known)) {
             all.push(one);
         }
     }
     if asked.json {
-        stage.out.json(&WhereOutput { subject: subject.to_string(), clusters: all.iter().map(to_wire).collect() });
+        cli.out.json(&WhereOutput { subject: subject.to_string(), clusters: all.iter().map(to_wire).collect() });
     } else {
-        text(&stage.out, subject, &all);
+        text(&cli.out, subject, &all);
     }
     let exit = |one: &ClusterSearch| one.found.as_ref().map_or_else(|failure| failure.exit, |_| Exit::Done);
     Ok(exit_of(all.iter().map(exit)))
@@ -74,9 +74,9 @@ fn subject(asked: &SearchArgs) -> Result<SearchSubject, Failure> {
 }
 
 /// Searches one cluster; `None` for a Docker context that nobody named, and whose engine is in no swarm.
-async fn search_cluster(stage: &CliContext, choice: ClusterChoice, subject: &SearchSubject) -> Option<ClusterSearch> {
+async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &SearchSubject) -> Option<ClusterSearch> {
     let (name, is_unnamed) = (choice.name.clone(), choice.is_unnamed);
-    let own = CliContext { choice: Some(choice), ..stage.clone() };
+    let own = CliContext { choice: Some(choice), ..cli.clone() };
     let (mut gap, mut swarm) = (None, String::new());
     let found = search_swarm(&own, subject, &mut gap, &mut swarm).await;
     if is_unnamed && found.is_err() && is_outside_swarms(&own).await {
@@ -86,12 +86,12 @@ async fn search_cluster(stage: &CliContext, choice: ClusterChoice, subject: &Sea
 }
 
 async fn search_swarm(
-    stage: &CliContext,
+    cli: &CliContext,
     subject: &SearchSubject,
     gap: &mut Option<String>,
     swarm: &mut String,
 ) -> Result<SearchResult, Failure> {
-    let session = Session::open(stage)?;
+    let session = Session::open(cli)?;
     let (cluster, mut facts) = (&session.cluster, session.facts());
     let mut world = cluster.world().await?;
     swarm.clone_from(&world.engine.swarm);

@@ -23,8 +23,8 @@ use pinnace_engine::text_files::{FileKind, read_text};
 
 /// Prints information about an image reference. Exit code 1 if the image cannot be read, or the contract is broken or
 /// could not be checked completely.
-pub async fn run(stage: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure> {
-    let mut session = Session::open_anyway(stage)?;
+pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure> {
+    let mut session = Session::open_anyway(cli)?;
     session.cluster =
         session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
     let world = if with_short_digest(&asked.reference).is_some() { session.world().await.ok() } else { None };

@@ -15,8 +15,8 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
 /// Prints one image on each line; exit code 1 if the images of an index may be missing.
-pub async fn run(stage: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     session.need_journal(&mut world).await?;
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;

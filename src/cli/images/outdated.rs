@@ -63,8 +63,8 @@ pub async fn survey(
 }
 
 /// Prints what is outdated; exit code 1 if a registry failed.
-pub async fn run(stage: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let only = asked.group.as_deref().map(|name| selector::target(&world, name)).transpose()?;
     let only = only.as_ref().map(|(group, scope)| (group, scope));

@@ -25,8 +25,8 @@ use pinnace_engine::logs::{LogRequest, read_logs};
 const TICK: Duration = Duration::from_millis(200);
 
 /// Prints the lines of the target, and what is missing to the error stream.
-pub async fn run(stage: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let world = session.world().await?;
     let clock = session.cluster.docker.clock();
     let (group, scope, slot) = target(&world, &args.target)?;

@@ -39,8 +39,8 @@ struct ShownService {
 }
 
 /// Prints the pins of one group, or of all groups that have any.
-pub async fn run(stage: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (groups, scope): (Vec<GroupKey>, Scope) = match group {
         Some(name) => selector::target(&world, name).map(|(key, scope)| (vec![key], scope))?,
@@ -101,8 +101,8 @@ struct PermanentFixReport {
 }
 
 /// Prints the permanent fix of a group's pins and rollbacks; its notes go to the error stream.
-pub async fn permanent(stage: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);

@@ -22,8 +22,8 @@ use pinnace_core::wire::v1::{
 };
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
-pub async fn run(stage: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     session.cluster.check_owners(&mut world).await;

@@ -29,8 +29,8 @@ const MOST: usize = 15;
 const ROUNDS: usize = 8;
 
 /// Prints the diagnosis of each service of the target that waits for a place to run; exit code 1 if there is one.
-pub async fn run(stage: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
     let mut world = session.world().await?.with_stuck_time(stuck);
     session.cluster.check_owners(&mut world).await;

@@ -21,8 +21,8 @@ use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_engine::private_files::check_room;
 
 /// Prints the events, the newest last; with `--follow` until the process is told to end.
-pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let now = session.cluster.docker.clock().now();
     let since = args.since.as_deref().map(|text| parse_since(text, now, offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` shows the last two hours"))?;
@@ -48,8 +48,8 @@ pub async fn run(stage: &CliContext, args: &EventsArgs) -> Result<Exit, Failure>
 }
 
 /// Watches without a console, and prints what happens from now on; ends when the process is told to.
-pub async fn record_all(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let session = guarded(Session::open(stage)?).await;
+pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let session = guarded(Session::open(cli)?).await;
     if session.own_guard().read_only().is_some()
         && let Err(refusal) = admit_journal_write(&session, None).await
     {

@@ -27,8 +27,8 @@ use pinnace_core::wire::v1::{
 const WARNINGS: usize = 5;
 
 /// Prints the history of a group, of a service, or of the whole cluster.
-pub async fn run(stage: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut world = session.world().await?;
     session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;

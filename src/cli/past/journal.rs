@@ -13,8 +13,8 @@ use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 const LEFT_JOB: &str = "a job of a pinnace that was interrupted";
 
 /// Lists the faulty entries; exit code 1 if there are any.
-pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let (place, faults) = faults(&session, &session.cluster.journal.audited().await?).await?;
     let mut entries: Vec<JournalFaultEntry> = faults.iter().map(|fault| entry(fault, false)).collect();
     entries.extend(session.cluster.journal.left_jobs().await?.iter().map(|job| left_job(job, false)));
@@ -28,8 +28,8 @@ pub async fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
 }
 
 /// Repairs the faulty entries; without `yes`, only shows what would be done.
-pub async fn repair(stage: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let mut stored = session.cluster.journal.audited().await?;
     let vanished = removable_groups(&session, &stored).await.unwrap_or_else(|failure| {
         session.out.note(&format!("warning: it is not known which groups still exist: {}", failure.message));

@@ -18,8 +18,8 @@ use pinnace_engine::execute::StartRefusal;
 const ROUNDS: usize = 20;
 
 /// Records the stable services, of one group or of all, whose image is not on record.
-pub async fn run(stage: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     session.warn_of_the_journal();
     let mut world = session.world().await?;
     let groups: Vec<(GroupKey, Scope)> = match group {

@@ -18,8 +18,8 @@ const SERVICES: usize = 10;
 const LINES: u32 = 10;
 
 /// Prints the handover; the exit code is 0 whatever it says.
-pub async fn run(stage: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
-    let session = Session::open(stage)?;
+pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
+    let session = Session::open(cli)?;
     let clock = session.cluster.docker.clock();
     let since = args.since.as_deref().map(|text| parse_since(text, clock.now(), offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` covers the last two hours"))?;

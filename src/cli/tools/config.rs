@@ -15,11 +15,11 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_engine::version_manifest::CacheFolder;
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
 
-pub fn run(stage: &CliContext, verb: ConfigVerb, json: bool) -> Result<Exit, Failure> {
+pub fn run(cli: &CliContext, verb: ConfigVerb, json: bool) -> Result<Exit, Failure> {
     match verb {
-        ConfigVerb::Init => init(stage, json),
-        ConfigVerb::Check => check(stage, json),
-        ConfigVerb::Path => path(stage, json),
+        ConfigVerb::Init => init(cli, json),
+        ConfigVerb::Check => check(cli, json),
+        ConfigVerb::Path => path(cli, json),
     }
 }
 
@@ -27,10 +27,10 @@ fn no_home() -> Failure {
     usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
 }
 
-fn init(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let file = config_file(&stage.common).ok_or_else(no_home)?;
+fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let file = config_file(&cli.common).ok_or_else(no_home)?;
     let shown = file.display();
-    if stage.common.read_only {
+    if cli.common.read_only {
         return Err(usage("`--read-only` writes no files", "leave it out"));
     }
     let cannot = |error: std::io::Error| {
@@ -45,16 +45,16 @@ fn init(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     let mut made = std::fs::File::create_new(&file).map_err(cannot)?;
     made.write_all(CONFIG_TEMPLATE.as_bytes()).map_err(cannot)?;
     if json {
-        stage.out.json(&json!({ "configuration": shown.to_string() }));
+        cli.out.json(&json!({ "configuration": shown.to_string() }));
     } else {
-        stage.out.line(&format!("wrote {shown}: every key is explained, and none is set"));
+        cli.out.line(&format!("wrote {shown}: every key is explained, and none is set"));
     }
     Ok(Exit::Done)
 }
 
-fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let (config, warnings) = settings(&stage.common)?;
-    let file = config_file(&stage.common).ok_or_else(no_home)?;
+fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let (config, warnings) = settings(&cli.common)?;
+    let file = config_file(&cli.common).ok_or_else(no_home)?;
     let endpoint = |one: &ClusterSettings| {
         let fault = ClusterEndpoint::configured(one).err()?;
         Some((format!("cluster {} cannot be used: {fault}", clean(&one.name)), fault.hint()))
@@ -76,19 +76,19 @@ fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
         let all: Vec<_> = warnings.iter().map(|warning| json!(warning)).chain(others).collect();
         let (file, read_only) =
             (file.exists().then(|| file.display().to_string()), config.settings.locked_by.is_some());
-        stage.out.json(&json!({ "configuration": file, "mistakes": all, "read_only": read_only }));
+        cli.out.json(&json!({ "configuration": file, "mistakes": all, "read_only": read_only }));
         return Ok(exit);
     }
     for warning in &warnings {
-        stage.out.line(&warning.to_string());
+        cli.out.line(&warning.to_string());
     }
     for (message, hint) in &unusable {
-        stage.out.line(&format!("{message}\n  hint: {hint}"));
+        cli.out.line(&format!("{message}\n  hint: {hint}"));
     }
     let from = if file.exists() { file.display().to_string() } else { "the defaults: no configuration file".into() };
     let (theme, keymap) = (config.theme.name(), config.keymap.name());
-    stage.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
-    stage.out.line(&match (mistakes, &config.settings.locked_by) {
+    cli.out.line(&format!("theme {theme}, keymap {keymap}, {} clusters ({from})", config.settings.clusters.len()));
+    cli.out.line(&match (mistakes, &config.settings.locked_by) {
         (0, _) => "no mistakes".to_owned(),
         (count, Some(first)) => format!("{count} to correct; pinnace is read-only because of line {}", first.line),
         (count, None) => format!("{count} to correct; the other lines apply"),
@@ -96,14 +96,14 @@ fn check(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-fn path(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
-    let file = config_file(&stage.common).ok_or_else(no_home)?;
+fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+    let file = config_file(&cli.common).ok_or_else(no_home)?;
     let folder = config_folder().ok_or_else(no_home)?;
     if json {
         let [keymaps, themes, contracts] =
             ["keymaps", "themes", "contracts"].map(|kind| folder.join(kind).display().to_string());
         let (file, state) = (file.display().to_string(), state_folder().map(|state| state.display().to_string()));
-        stage.out.json(&json!({ "configuration": file, "keymaps": keymaps, "themes": themes, "contracts": contracts, "state": state }));
+        cli.out.json(&json!({ "configuration": file, "keymaps": keymaps, "themes": themes, "contracts": contracts, "state": state }));
         return Ok(Exit::Done);
     }
     let exists = |path: &std::path::Path| if path.exists() { "" } else { "does not exist" }.to_owned();
@@ -115,7 +115,7 @@ fn path(stage: &CliContext, json: bool) -> Result<Exit, Failure> {
     if let Some(state) = state_folder() {
         rows.push(vec!["written by pinnace".to_owned(), state.display().to_string(), exists(&state)]);
     }
-    stage.out.table(&rows);
+    cli.out.table(&rows);
     Ok(Exit::Done)
 }
 
@@ -129,8 +129,8 @@ struct KeyOutput {
 }
 
 /// Prints the keys of a keymap.
-pub fn keys(stage: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let keymap = keymap(&stage.common, name)?;
+pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
+    let keymap = keymap(&cli.common, name)?;
     let table = keymap.table().into_iter().map(|row| KeyOutput {
         action: Action::name(row.action),
         keys: row.keys,
@@ -138,14 +138,14 @@ pub fn keys(stage: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, 
         help: row.action.help(),
     });
     if json {
-        stage.out.json(&table.collect::<Vec<_>>());
+        cli.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }
     let mut rows = vec![["KEYS", "ACTION", "WHERE", "WHAT"].map(str::to_owned).to_vec()];
     rows.extend(
         table.map(|row| vec![row.keys.join(" "), row.action.to_owned(), row.contexts.join(", "), row.help.to_owned()]),
     );
-    stage.out.table(&rows);
+    cli.out.table(&rows);
     Ok(Exit::Done)
 }
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::change::{ChangeEvent, Progress};
+use pinnace_core::change::{ChangeEvent, Concern, OnFailure, OpenQuestion, PolicyChoice, Progress, Question};
 use pinnace_core::journal::local_log::{self, SlotPresence, fold};
 use pinnace_core::journal::{
     ChangeSlot, ChangeState, Direction, JournalEntryContent, StepState, StoredConfig, UpdateIntent, doomed, sightings,
     slot_name,
 };
-use pinnace_core::plan::{ChangeRecord, NodeAction, PlanKind};
+use pinnace_core::plan::{ChangeRecord, NodeAction, PlanKind, identity};
 use pinnace_core::swarm::GroupKey;
 use pinnace_engine::journal::LocalLog;
 use serde_json::Value;
@@ -25,6 +25,8 @@ const DELEGATED: &str = include_str!("../../journal/v3/control-plane.json");
 const PACED: &str = include_str!("../../journal/v3/slot.json");
 const CANARY: &str = include_str!("../../journal/v3/canary.json");
 const HELD: &str = include_str!("../../journal/v3/held.json");
+const GATED: &str = include_str!("../../journal/v4/record.json");
+const ASKING: &str = include_str!("../../journal/v4/slot.json");
 const LOG: &str = include_str!("../../journal/v1/log.jsonl");
 
 struct Config {
@@ -45,6 +47,10 @@ fn config(text: &str) -> Config {
 fn slot(text: &str) -> ChangeSlot {
     let Config { name, labels, .. } = config(text);
     ChangeSlot::read("id", 8900, None, &name, &labels).unwrap()
+}
+
+fn is_newer(record: &ChangeRecord) -> bool {
+    slot(SLOT).resumable_policy(record).is_none()
 }
 
 fn storefront() -> GroupKey {
@@ -101,7 +107,7 @@ fn records_about_databases() {
     for (text, prelude) in [(PATRONI, "switch the primary over from pg-2"), (DELEGATED, "control plane's spec: ")] {
         let written = config(text);
         let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
-        assert!(record.plan.prelude(2).concat().starts_with(prelude) && !record.plan.has_unknown_step());
+        assert!(record.plan.prelude(2).concat().starts_with(prelude) && !is_newer(&record));
         assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
     }
 }
@@ -113,7 +119,7 @@ fn a_step_of_an_unknown_kind_is_shown_and_kept() {
     data["plan"]["units"].as_array_mut().unwrap().push(step);
     let record: ChangeRecord = serde_json::from_value(data.clone()).unwrap();
     let step = &record.plan.steps[1];
-    assert!(record.plan.has_unknown_step() && step.name == "store_db" && step.notes.len() == 1, "{step:?}");
+    assert!(is_newer(&record) && step.name == "store_db" && step.notes.len() == 1, "{step:?}");
     assert!(keeps(&data, &serde_json::to_value(&record).unwrap()));
 }
 
@@ -129,11 +135,63 @@ fn a_slot_with_a_temporary_policy() {
 fn a_held_canary() {
     let written = config(CANARY);
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
-    assert!(record.plan.prelude(0).concat().contains("canary: 1 of 3 tasks first") && !record.plan.has_unknown_step());
+    assert!(record.plan.prelude(0).concat().contains("canary: 1 of 3 tasks first") && !is_newer(&record));
     assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
     let slot = slot(HELD);
     assert_eq!((slot.held_unit(), slot.is_described_by(&record)), (Some(0), true));
     assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(HELD).labels);
+}
+
+#[test]
+fn format_4_lists_gates_and_policy() {
+    let written = config(GATED);
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()));
+    let step = &record.plan.steps[0];
+    assert!(step.pull().is_some() && step.canary().is_some());
+    let slot = slot(ASKING);
+    assert_eq!(slot.resumable_policy(&record).unwrap().on_failure, Some(OnFailure::Stop));
+    assert_eq!((slot.v, slot.held_unit()), (4, Some(0)));
+    assert_eq!(slot.labels.write(slot.v, &slot.group_hash, &slot.change), config(ASKING).labels);
+}
+
+#[test]
+fn format_4_holds_every_earlier_plan_with_its_id() {
+    for sample in [RECORD, DRAIN, REVISION, PATRONI, DELEGATED, CANARY] {
+        let old: ChangeRecord = serde_json::from_value(config(sample).data).unwrap();
+        let policy = PolicyChoice { on_failure: Some(OnFailure::Continue), ..PolicyChoice::default() };
+        let stored = serde_json::to_value(ChangeRecord::new(old.change, old.plan.clone(), policy)).unwrap();
+        assert!(stored["v"] == 4 && stored["plan"]["units"][0]["gates"].is_array(), "{stored}");
+        let mut new = serde_json::from_value::<ChangeRecord>(stored).unwrap().plan;
+        assert_eq!(identity(&new), identity(&old.plan));
+        new.use_oldest_format();
+        assert_eq!(new, old.plan);
+    }
+}
+
+#[test]
+fn a_question_counts_in_any_words_until_an_older_program_writes_the_slot() {
+    let mut slot = slot(HELD);
+    slot.labels.set_question(Some(OpenQuestion::new(Question::Held { unit: 0 }, None, "other words")), String::new());
+    assert_eq!(slot.held_unit(), Some(0));
+    slot.labels.summary = "front to 2".to_owned();
+    assert_eq!((slot.held_unit(), slot.labels.question()), (None, None));
+}
+
+#[test]
+fn the_sentences_of_earlier_releases_are_read_as_concerns() {
+    let record: ChangeRecord = serde_json::from_value(config(PATRONI).data).unwrap();
+    let mut labels = slot(SLOT).labels;
+    labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
+    for (sentence, concern) in [
+        ("change 0199 of swarm/nodes by ann is not finished (running)", Some(Concern::OtherChange("0199".into()))),
+        ("node-2 no longer runs tasks of web: it is down", Some(Concern::AbsentHost("node-2".into()))),
+        ("Patroni cannot be reached (authorization denied by plu", Some(Concern::WithoutPatroni(1))),
+        ("web failed", None),
+    ] {
+        labels.summary = format!("waits for an answer: {sentence}");
+        assert_eq!(labels.halt(&record.plan).and_then(|open| open.concern), concern);
+    }
 }
 
 #[test]

@@ -43,11 +43,6 @@ impl ChangeAdvance {
     }
 }
 
-/// Returns whether a step needs no more work in its present direction.
-fn is_over(step: &StepProgress) -> bool {
-    !matches!(step.state, StepState::Untouched | StepState::Updating | StepState::RollingBack)
-}
-
 /// Returns how many of a step's new tasks run, and how many it needs; 0 of 0 for a change that replaces none, and for a step
 /// that failed or is rolled back.
 fn tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
@@ -64,7 +59,7 @@ fn tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
     // Tasks that already ran the image stay, and are not replaced. Of a scaled service only the added tasks are new.
     let stays = if planned.image().is_some() { planned.effect.stays } else { 0 };
     let running = u64::try_from(running).unwrap_or(0).saturating_sub(stays);
-    let running = if is_over(step) { all } else { running };
+    let running = if step.state.is_open() { running } else { all };
     (running.min(all), all)
 }
 
@@ -74,7 +69,7 @@ fn moved_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
     let all = planned.forecast().iter().filter(|task| task.has_to_move()).count() as u64;
     let (missing, stopping): (Vec<_>, Vec<_>) = step.tasks.iter().partition(|task| task.fresh);
     let is_settling = matches!(step.phases.last(), Some((StepPhase::Settle, _)));
-    let moved = match (is_over(step) || is_settling, step.tasks.is_empty() || !stopping.is_empty()) {
+    let moved = match (!step.state.is_open() || is_settling, step.tasks.is_empty() || !stopping.is_empty()) {
         (true, _) => all,
         (false, true) => 0,
         (false, false) => all.saturating_sub(missing.len() as u64),
@@ -86,7 +81,7 @@ fn moved_tasks(planned: &Step, step: &StepProgress) -> (u64, u64) {
 fn share(step: &StepProgress, (tasks, of): (u64, u64), (now, settle): (Time, Duration)) -> u64 {
     match (step.state, step.phases.last()) {
         (StepState::Untouched, _) => 0,
-        _ if is_over(step) => WHOLE,
+        _ if !step.state.is_open() => WHOLE,
         // A canary is watched before the other tasks start.
         (_, Some((StepPhase::Settle, from))) if tasks >= of => {
             let (took, all) = (now.since(*from).as_millis(), settle.as_millis().max(1));

@@ -11,8 +11,8 @@ use crate::swarm::id::ServiceId;
 use crate::text::sanitize::clean;
 use crate::time::{Time, age};
 
-use super::event::OperatorCommand;
 use super::progress::Progress;
+use super::question::OperatorCommand;
 
 /// What the order to keep everything does.
 const KEEP: &str = "keep every service as is, and end the change";
@@ -55,6 +55,24 @@ pub fn contradiction_note(step: &Step, state: StepState) -> String {
     }
 }
 
+/// Returns whether an order does more than end the change.
+pub fn has_effect(order: OperatorCommand, offered: CommandContext<'_>) -> bool {
+    match order {
+        OperatorCommand::Continue => {
+            let (steps, stop) = to_continue(offered);
+            !steps.is_empty() || (stop.is_some() && offered.asks)
+        }
+        OperatorCommand::RollBack => !offered.plan.is_irreversible() && !to_roll_back(offered).is_empty(),
+        _ => false,
+    }
+}
+
+fn to_roll_back(CommandContext { plan, progress, edited, contradicted, .. }: CommandContext<'_>) -> Vec<&Step> {
+    let carrying =
+        plan.active().filter(|(at, _)| progress.carries(*at) && !edited.contains(at) && !contradicted.contains(at));
+    once(carrying.map(|(_, step)| step).collect())
+}
+
 /// Describes what an order would do.
 pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
@@ -79,9 +97,7 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
             }
         }
         OperatorCommand::RollBack => {
-            let is_kept = |at: &usize| edited.contains(at) || contradicted.contains(at);
-            let carrying = plan.active().filter(|(at, _)| progress.carries(*at) && !is_kept(at));
-            let back = once(carrying.map(|(_, step)| step).collect());
+            let back = to_roll_back(offered);
             let has_new_value = contradicted.iter().any(|at| !progress.carries(*at));
             if back.is_empty() && has_new_value {
                 KEEP.to_owned()
@@ -105,12 +121,9 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
 /// Returns the steps that a change would bring to their targets, and what it does at a service that another client changed.
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
-    let is_left = |at: usize| {
-        let state = progress.state(at);
-        matches!(state, StepState::Untouched | StepState::Updating | StepState::RollingBack) && past != Some(at)
-    };
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
-    let mut left: Vec<(usize, &Step)> = plan.active().filter(|(at, _)| is_left(*at)).collect();
+    let mut left: Vec<(usize, &Step)> =
+        plan.active().filter(|(at, _)| progress.state(*at).is_open() && past != Some(*at)).collect();
     let mut stop = None;
     if let Some(first) = left.iter().position(|(at, _)| stops(*at)) {
         let name = left[first].1.short_name();

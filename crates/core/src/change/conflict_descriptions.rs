@@ -41,9 +41,6 @@ pub fn replicas_set(service: &Service) -> String {
     }
 }
 
-/// The beginning of a note about another client's edit; the note is made once per step.
-pub const MEDDLED: &str = "another client edited other parts of it meanwhile";
-
 /// Describes what another client did to the other parts of a service that is at its target. Set
 /// `engine_goes_back` if the service's update policy would roll back automatically.
 pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
@@ -61,7 +58,7 @@ pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
     } else {
         ""
     };
-    format!("{MEDDLED}{parts}: these edits are kept{blind}")
+    format!("another client edited other parts of it meanwhile{parts}: these edits are kept{blind}")
 }
 
 #[cfg(test)]

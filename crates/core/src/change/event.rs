@@ -1,11 +1,13 @@
-//! The events of a change, the orders it accepts and the questions it asks.
+//! The events of a change.
 
 use std::cmp::Ordering;
 
 use serde::{Deserialize, Serialize};
 
+use super::question::{OpenQuestion, OperatorCommand, Question};
+use super::wait::Wait;
 use crate::journal::{ChangeState, Direction, StepState};
-use crate::plan::{Plan, Step};
+use crate::plan::Step;
 use crate::swarm::TaskState;
 use crate::time::Time;
 
@@ -70,115 +72,6 @@ impl StepPhase {
     }
 }
 
-/// An operator's order to a running change. No order cancels a POST that was started.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OperatorCommand {
-    /// Continues with the remaining steps, also after a failure.
-    Continue,
-    /// Stops after the current step and asks.
-    Stop,
-    /// Rolls back every step that has, or may have, the new spec.
-    #[serde(rename = "put-back")]
-    RollBack,
-    /// Ends the change and leaves every service as it is now.
-    #[serde(rename = "leave")]
-    KeepAsIs,
-    /// Releases the change unfinished, so that any manager can resume it.
-    Detach,
-}
-
-impl OperatorCommand {
-    /// Returns whether the order to an unfinished change brings back what ran before. The rollback of a rollback does not: it
-    /// brings back what the operator wanted to get rid of.
-    pub(crate) fn returns_to_what_ran(self, plan: &Plan) -> bool {
-        self == Self::RollBack && !plan.is_rollback()
-    }
-
-    /// Returns the order's label for display.
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Continue => "continue",
-            Self::Stop => "stop",
-            Self::RollBack => "roll back",
-            Self::KeepAsIs => "keep as is",
-            Self::Detach => "detach",
-        }
-    }
-}
-
-/// An order with its origin.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SentCommand {
-    pub command: OperatorCommand,
-    /// The cause, such as `SIGTERM`, if no operator gave the order.
-    pub signal: Option<&'static str>,
-    /// Set if nobody will answer a question after this order: the change is then detached instead.
-    pub is_last: bool,
-}
-
-impl From<OperatorCommand> for SentCommand {
-    fn from(command: OperatorCommand) -> Self {
-        Self { command, signal: None, is_last: false }
-    }
-}
-
-/// The prefix of a slot's summary line while its owner waits for an answer.
-pub const WAITS: &str = "waits for an answer: ";
-
-/// A question to the operator. A change waits for the answer, except for [`Self::Stuck`]. `unit` is the step's index in the plan.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Question {
-    /// A failed step: how to proceed with the other steps?
-    Failed { unit: usize },
-    /// A step whose service another client changed in the meantime.
-    #[serde(rename = "overtaken")]
-    Superseded { unit: usize },
-    /// Steps whose rollback failed.
-    #[serde(rename = "not-back")]
-    RollbackFailed,
-    /// A change that the operator stopped, or took over without an order.
-    Stopped,
-    /// The pause of step mode: one step is done, others remain.
-    #[serde(rename = "next")]
-    StepPause,
-    /// A step whose first tasks are new, while the others wait. It is still watched.
-    Held { unit: usize },
-    /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
-    /// the step progresses.
-    Stuck { unit: usize },
-}
-
-impl Question {
-    /// Describes the question for other clients, as the slot's summary line with the prefix [`WAITS`].
-    pub fn describe(&self, plan: &Plan) -> String {
-        let name = |unit: &usize| plan.steps.get(*unit).map_or("a service", |unit| unit.name.as_str());
-        let text = match self {
-            Self::Failed { unit } => format!("{} failed", name(unit)),
-            Self::Superseded { unit } => format!("another client changed {}", name(unit)),
-            Self::RollbackFailed => "not every service could be rolled back".to_owned(),
-            Self::Stopped => "the change is stopped".to_owned(),
-            Self::StepPause => "continue with the next step?".to_owned(),
-            Self::Held { unit } => {
-                format!("{}{}", name(unit).chars().take(100).collect::<String>(), crate::journal::HELD)
-            }
-            Self::Stuck { unit } => format!("{} neither fails nor progresses", name(unit)),
-        };
-        format!("{WAITS}{text}")
-    }
-
-    /// Returns the orders that answer the question.
-    pub fn choices(&self) -> &'static [OperatorCommand] {
-        match self {
-            Self::RollbackFailed => &[OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
-            // The write that restores the update policy would release the rest.
-            Self::Held { .. } => &[OperatorCommand::Continue, OperatorCommand::RollBack],
-            _ => &[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs],
-        }
-    }
-}
-
 /// A task as the change screen shows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskLine {
@@ -229,11 +122,21 @@ pub enum ChangeEventKind {
         post: Option<String>,
     },
     /// A step changed its state.
-    Unit { unit: usize, state: StepState },
+    Unit {
+        unit: usize,
+        state: StepState,
+    },
     /// A step's POST is made at this version index. The slot has it, so the event is not kept.
-    Announced { unit: usize, index: u64 },
+    Announced {
+        unit: usize,
+        index: u64,
+    },
     /// A step entered a phase.
-    Phase { unit: usize, phase: StepPhase, direction: Direction },
+    Phase {
+        unit: usize,
+        phase: StepPhase,
+        direction: Direction,
+    },
     /// An observation of the current step's tasks; it replaces the previous one.
     Tasks {
         unit: usize,
@@ -242,45 +145,63 @@ pub enum ChangeEventKind {
         tasks: Vec<TaskLine>,
         /// The engine's update state and message as `state: message`; empty if the engine reports none.
         update: String,
-        /// The reason why the step has not converged yet; empty if it does not wait.
-        waits: String,
+        #[serde(skip)]
+        wait: Option<Wait>,
     },
-    /// A step failed.
     Failed {
         unit: usize,
-        /// The cause, for display.
         why: String,
-        /// The remediation, for display.
         hint: String,
     },
     /// A note about a step that does not stop it.
     Noted {
         unit: usize,
-        /// The note, one line for display.
         text: String,
     },
     /// A line in the log of the control plane's task; like [`Self::Tasks`], it is not kept.
-    Logged { unit: usize, text: String },
+    Logged {
+        unit: usize,
+        text: String,
+    },
     /// The hold of a step began, or is released.
-    Hold { unit: usize, state: super::HoldState },
+    Hold {
+        unit: usize,
+        state: super::HoldState,
+    },
     /// The new tasks of a held step beside the old ones; it has log lines, and is not kept.
-    Compared { unit: usize, comparison: super::Comparison },
+    Compared {
+        unit: usize,
+        comparison: super::Comparison,
+    },
     /// What was checked of a step that is about to be done.
-    Checked { unit: usize, text: String },
+    Checked {
+        unit: usize,
+        text: String,
+    },
     /// A problem that delays the change: a step takes too long, or the swarm takes no writes.
     Trouble {
         /// The problem, for display; empty once it is over.
         text: String,
     },
-    /// A question to the operator.
-    Asked { question: Question },
+    /// A step has to be taken before the one that was next, because roles have moved.
+    Preferred {
+        unit: usize,
+    },
+    /// The reason for the stop or the detachment that follows.
+    Halted {
+        open: OpenQuestion,
+    },
+    Asked {
+        question: Question,
+    },
     /// The end of the open question, because the stuck step progresses again or is no longer watched.
     Withdrawn,
     /// An order of the operator, or of the executor if no operator can be asked.
-    Ordered { order: OperatorCommand },
+    Ordered {
+        order: OperatorCommand,
+    },
     /// The claim is lost to another client; from here on the change is only watched.
     Lost {
-        /// The evidence, for display.
         why: String,
     },
     /// The end of the change.
@@ -290,4 +211,19 @@ pub enum ChangeEventKind {
         /// The summary line that the slot keeps.
         text: String,
     },
+}
+
+impl ChangeEventKind {
+    /// Returns whether the change's log keeps it. Observations are too many, and the slot has the rest.
+    pub fn is_kept(&self) -> bool {
+        !matches!(
+            self,
+            Self::Announced { .. }
+                | Self::Tasks { .. }
+                | Self::Logged { .. }
+                | Self::Compared { .. }
+                | Self::Preferred { .. }
+                | Self::Halted { .. }
+        )
+    }
 }

@@ -96,7 +96,7 @@ fn is_edited_by_others(
         StepState::Untouched => {
             // The control plane writes whole specs, also of db nodes whose turn has not come.
             return !is_before
-                || (planned.via.is_none() && planned.spec().is_some_and(|spec| spec.rest != object.rest()));
+                || (planned.via().is_none() && planned.spec().is_some_and(|spec| spec.rest != object.rest()));
         }
         // Its rollback gave it the old value, and failed then.
         StepState::Failed if unit.direction == Direction::Back => (is_before, is_after),
@@ -115,7 +115,7 @@ fn is_edited_by_others(
     match unit.posted_at {
         Some(index) => object.index() > index,
         // The control plane makes the update, at an index that is not known here.
-        None => planned.via.is_some() && unit.ended.is_some() && is_after_claim(object.written(), claimed),
+        None => planned.via().is_some() && unit.ended.is_some() && is_after_claim(object.written(), claimed),
     }
 }
 

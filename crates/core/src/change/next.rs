@@ -1,40 +1,10 @@
 //! The next step of a change, a pure function of plan, progress and mode.
 
-use serde::{Deserialize, Serialize};
-
-use super::event::{OperatorCommand, Question};
+use super::policy::{ExecutionPolicy, OnFailure};
 use super::progress::Progress;
+use super::question::{OperatorCommand, Question};
 use crate::journal::{ChangeState, StepState};
-use crate::plan::Plan;
-
-/// The policy for a failed step.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OnFailure {
-    /// Rolls back every touched step; the default for a stack.
-    #[serde(rename = "all")]
-    RollBackAll,
-    /// Rolls back the failed step, then asks; the default for a database.
-    #[serde(rename = "unit")]
-    RollBackUnit,
-    /// Leaves every step as it is, and asks.
-    Stop,
-    /// Continues with the remaining steps, then asks about the failed ones.
-    #[serde(rename = "go-on")]
-    Continue,
-}
-
-/// The settings with which a change is applied.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ExecutionPolicy {
-    /// The policy for a failed step.
-    pub on_failure: OnFailure,
-    /// Set to pause after each step.
-    pub step: bool,
-    /// Set when an operator can be asked. Otherwise the change ends, or detaches after a pause, instead of
-    /// asking.
-    pub asks: bool,
-}
+use crate::plan::{Inverse, Plan};
 
 /// The next step of a change; steps are given by their index in the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,18 +39,15 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
     {
         return step;
     }
-    let left: Vec<usize> = steps
-        .iter()
-        .copied()
-        .filter(|at| matches!(progress.state(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack))
-        .collect();
+    let left: Vec<usize> = steps.iter().copied().filter(|at| progress.state(*at).is_open()).collect();
     // Members change places when their roles have moved.
-    let is_begun = |at: &&usize| is_member(plan, **at) && progress.state(**at) != StepState::Untouched;
-    if let Some(at) = left.iter().find(is_begun).or(left.first()) {
-        let is_open = |at: &usize| is_member(plan, *at) && !progress.passed.contains(at);
-        let has_failed = |at: &usize| matches!(progress.state(*at), StepState::Failed | StepState::RolledBack);
-        if let Some(unit) = steps.iter().copied().filter(is_open).find(has_failed).filter(|_| is_member(plan, *at)) {
-            return if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::Detach };
+    let begun = left.iter().find(|at| is_member(plan, **at) && progress.state(**at) != StepState::Untouched);
+    if let Some(at) = preferred(&left, progress).or(begun).or(left.first()) {
+        for &unit in &steps {
+            let has_failed = matches!(progress.state(unit), StepState::Failed | StepState::RolledBack);
+            if has_failed && !progress.passed.contains(&unit) && is_member(plan, unit) && is_member(plan, *at) {
+                return if mode.asks { Decision::Ask(Question::Failed { unit }) } else { Decision::Detach };
+            }
         }
         if progress.order == Some(OperatorCommand::Stop) {
             return question(Question::Stopped, &steps, progress, mode);
@@ -90,21 +57,21 @@ pub fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Decision
         }
         return Decision::Forward(*at);
     }
-    // A rollback is not put back itself. Its step is `PutBack` if it could not begin, or if the engine
-    // reverted it: that is a failure.
-    let failed = |at: usize| match progress.state(at) {
-        StepState::Failed | StepState::Superseded => true,
-        StepState::RolledBack => plan.is_rollback(),
-        _ => false,
-    };
-    let open = steps.iter().copied().find(|at| failed(*at) && !progress.passed.contains(at));
-    match open {
-        Some(unit) if progress.state(unit) == StepState::Superseded => {
-            question(Question::Superseded { unit }, &steps, progress, mode)
-        }
-        Some(unit) => question(Question::Failed { unit }, &steps, progress, mode),
-        None => Decision::End(outcome(&steps, progress)),
+    for &unit in steps.iter().filter(|at| !progress.passed.contains(at)) {
+        let open = match progress.state(unit) {
+            StepState::Superseded => Question::Superseded { unit },
+            StepState::Failed => Question::Failed { unit },
+            // The step of a rollback could not begin, or the engine reverted it.
+            StepState::RolledBack if plan.is_rollback() => Question::Failed { unit },
+            _ => continue,
+        };
+        return question(open, &steps, progress, mode);
     }
+    Decision::End(outcome(&steps, progress))
+}
+
+fn preferred<'a>(steps: &'a [usize], progress: &Progress) -> Option<&'a usize> {
+    steps.iter().find(|at| progress.preferred == Some(**at))
 }
 
 fn is_member(plan: &Plan, at: usize) -> bool {
@@ -125,7 +92,7 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     let unit = failures.clone().find(|at| is_member(plan, *at)).or_else(|| failures.next())?;
     let tried = progress.not_back.contains(&unit);
     // No policy takes an image to the next member of a database after one has failed.
-    let is_database = is_member(plan, unit) || plan.steps[unit].via.is_some();
+    let is_database = is_member(plan, unit) || plan.steps[unit].via().is_some();
     // A canary that stayed would keep its hold for ever.
     let is_canary = progress.hold(unit).stands();
     match mode.on_failure {
@@ -148,14 +115,19 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
 /// Rolls the touched steps back, last one first. Steps whose rollback failed are skipped; a question
 /// reports them at the end.
 fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Decision {
-    let is_back = |at: usize| !progress.ordered_back && progress.is_restarted(plan, at);
-    let carrying = steps.iter().rev().copied().filter(|at| progress.carries(*at) && !is_back(*at));
-    let is_kept = |at: &usize| !progress.ordered_back && progress.keeps_new_image(plan, *at);
-    let (kept, carrying): (Vec<usize>, Vec<usize>) = carrying.partition(is_kept);
+    let (mut kept, mut carrying) = (Vec::new(), Vec::new());
+    for &at in steps.iter().rev().filter(|at| progress.carries(**at)) {
+        match plan.steps[at].inverse() {
+            _ if progress.ordered_back || progress.state(at) != StepState::Done => carrying.push(at),
+            Inverse::Needless => {}
+            Inverse::OnOrder(_) => kept.push(at),
+            Inverse::Restore | Inverse::Impossible => carrying.push(at),
+        }
+    }
     let has_broken_member = progress.not_back.iter().any(|at| is_member(plan, *at));
-    if let Some(at) =
-        carrying.iter().find(|at| !(progress.not_back.contains(at) || (has_broken_member && is_member(plan, **at))))
-    {
+    let mut left = carrying.clone();
+    left.retain(|at| !(progress.not_back.contains(at) || (has_broken_member && is_member(plan, *at))));
+    if let Some(at) = preferred(&left, progress).or(left.first()) {
         return Decision::RollBack(*at);
     }
     if !carrying.is_empty() {

@@ -4,9 +4,11 @@ use super::HoldState;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::event::{ChangeEvent, ChangeEventKind, OperatorCommand, Question, StepPhase, TaskLine};
+use super::event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
+use super::question::{Concern, OpenQuestion, OperatorCommand, Question};
+use super::wait::Wait;
 use crate::journal::{ChangeSlot, ChangeState, Direction, StepState};
-use crate::plan::{Inverse, Plan, Step};
+use crate::plan::{Plan, Step};
 use crate::text::problem::Problem;
 use crate::time::Time;
 
@@ -30,8 +32,7 @@ pub struct StepProgress {
     pub tasks: Vec<TaskLine>,
     /// The engine's update state and message as last observed.
     pub update: String,
-    /// The reason why the step has not converged, as last observed; empty if it does not wait.
-    pub waits: String,
+    pub wait: Option<Wait>,
     /// The cause of the failure and its remediation.
     pub failure: Option<Problem>,
     /// Further notes for display, without duplicates.
@@ -70,6 +71,13 @@ pub struct Progress {
     pub begun: Option<Time>,
     /// The open question.
     pub asking: Option<Question>,
+    /// The question that was open when the change was detached.
+    left_open: Option<Question>,
+    /// Why the change has halted by itself, until an order answers that.
+    pub halt: Option<OpenQuestion>,
+    pub answered: BTreeSet<Concern>,
+    /// The step that has to be taken before all others.
+    pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.
     pub trouble: String,
     /// The reason why the claim is lost; `None` while it is held.
@@ -110,9 +118,17 @@ impl Progress {
             }
         }
         if slot.labels.state.is_terminal() {
-            progress.ended = Some((slot.labels.state, slot.labels.sum.clone()));
+            progress.ended = Some((slot.labels.state, slot.labels.summary.clone()));
         }
         progress
+    }
+
+    /// Returns the question that the slot has to show.
+    pub fn open_question(&self, plan: &Plan) -> Option<OpenQuestion> {
+        match self.asking.as_ref().or(self.left_open.as_ref()) {
+            None | Some(Question::Stopped) if self.halt.is_some() => self.halt.clone(),
+            question => Some(question?.worded(plan)),
+        }
     }
 
     /// Returns the state of each step, in the plan's order.
@@ -145,16 +161,6 @@ impl Progress {
 
     fn is_done(&self, step: usize) -> bool {
         self.state(step) == StepState::Done
-    }
-
-    /// Returns whether a step is done and only restarted tasks: there is nothing to return to.
-    pub(super) fn is_restarted(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.steps.get(unit).is_some_and(|step| step.inverse() == Inverse::Needless)
-    }
-
-    /// Returns whether a step is done, and only an order returns it to the image before.
-    pub(super) fn keeps_new_image(&self, plan: &Plan, unit: usize) -> bool {
-        self.is_done(unit) && plan.steps.get(unit).is_some_and(|step| matches!(step.inverse(), Inverse::OnOrder(_)))
     }
 
     /// Returns the steps whose newer server has run on data that the image before may not read.
@@ -195,6 +201,8 @@ impl Progress {
                 self.order = stops.then_some(OperatorCommand::Stop);
                 self.stepped = false;
             }
+            ChangeEventKind::Preferred { unit } => self.preferred = Some(*unit),
+            ChangeEventKind::Halted { open } => self.halt = Some(open.clone()),
             ChangeEventKind::Withdrawn => self.asking = None,
             ChangeEventKind::Ordered { order } => self.ordered(*order),
             ChangeEventKind::Lost { why } => self.lost = Some(why.clone()),
@@ -223,8 +231,8 @@ impl Progress {
             ChangeEventKind::Unit { state, .. } => {
                 let was = step.state;
                 step.state = *state;
-                if matches!(state, StepState::Done | StepState::RolledBack | StepState::Failed | StepState::Superseded)
-                {
+                self.preferred = None;
+                if !state.is_open() {
                     step.ended = Some(event.at);
                     self.stepped |= *state == StepState::Done;
                 }
@@ -248,10 +256,10 @@ impl Progress {
                 step.direction = *direction;
                 step.phases.push((*phase, event.at));
             }
-            ChangeEventKind::Tasks { tasks, update, waits, .. } => {
+            ChangeEventKind::Tasks { tasks, update, wait, .. } => {
                 step.tasks.clone_from(tasks);
                 step.update.clone_from(update);
-                step.waits.clone_from(waits);
+                step.wait.clone_from(wait);
             }
             ChangeEventKind::Failed { why, hint, .. } => {
                 // The first failure stays visible when the rollback fails as well.
@@ -285,6 +293,7 @@ impl Progress {
         match order {
             OperatorCommand::Continue => {
                 self.order = None;
+                self.answered.extend(self.halt.take().and_then(|open| open.concern));
                 if let Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }) =
                     asked
                 {
@@ -305,11 +314,15 @@ impl Progress {
             }
             OperatorCommand::RollBack => {
                 self.order = None;
+                self.halt = None;
+                self.preferred = None;
                 self.going_back = true;
                 self.ordered_back = true;
                 self.not_back.clear();
             }
-            OperatorCommand::Stop | OperatorCommand::KeepAsIs | OperatorCommand::Detach => {}
+            OperatorCommand::KeepAsIs => self.halt = None,
+            OperatorCommand::Detach if asked.is_some() => self.left_open = asked,
+            OperatorCommand::Stop | OperatorCommand::Detach => {}
         }
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::verdict::{Verdict, waiting};
+use super::failure_hints::for_failure;
+use super::wait::{NextTask, SilentNode, Wait};
 use crate::journal::Direction;
 use crate::plan::check::rollout_end::monitor_time;
 use crate::swarm::id::NodeId;
@@ -11,6 +12,7 @@ use crate::swarm::{
     Node, NodeState, PLACEMENT, RestartCondition, RollbackOrigin, Service, ServiceMode, SpecPart, Task, TaskPair,
     TaskState, UpdateState, admits, candidates, share_slot, shared_database,
 };
+use crate::text::problem::Problem;
 use crate::time::{Time, span};
 
 /// The state of a spec's edited fields, relative to the step's direction.
@@ -95,7 +97,7 @@ impl ServiceObservation<'_> {
             _ if self.tasks.iter().any(|task| self.follows_unplaced(task)) => Task::AWAITED_STOP,
             // Its batches are not told apart.
             Some(UpdateState::RollbackStarted) => {
-                let slots = self.wanted().ok().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
+                let slots = self.wanted().and_then(|wanted| u32::try_from(wanted).ok()).unwrap_or(1);
                 policy.rollback.delay.saturating_mul(slots)
             }
             // The engine looks at a failure in the last batch only after the delay.
@@ -127,18 +129,29 @@ impl ServiceObservation<'_> {
     }
 
     /// Describes a task's failure: state, node and error.
-    pub fn describe(&self, task: &Task) -> String {
+    pub fn describe(&self, task: &Task) -> Problem {
         if let Some(fault) = self.engine_fault(task) {
-            return fault;
+            return Problem::new(fault, for_failure(&task.error));
         }
-        let text = match (&task.state, task.error.as_str()) {
-            (TaskState::Complete, _) if self.may_end(task) => &self.describe_completion(),
-            (TaskState::Complete, _) => "it exited with code 0, but should keep running",
-            (_, "") => task.message.as_str(),
-            (_, error) => error,
+        let problem = match (&task.state, task.error.as_str()) {
+            (TaskState::Complete, _) if self.may_end(task) => {
+                let time = span(monitor_time(&self.service.policy));
+                Problem::new(
+                    format!("it exited with code 0, and within {time} the engine counts that as a failure"),
+                    "if its tasks are meant to end, run `docker service update --update-failure-action continue SERVICE` first",
+                )
+            }
+            // The engine reports both as `complete`, without an error.
+            (TaskState::Complete, _) => Problem::new(
+                "it exited with code 0, but should keep running",
+                "either the engine stopped it for a failed health check, or it ended on its own: look at the service's logs, \
+                 and at the health check of its spec or image",
+            ),
+            (_, "") => Problem::new(task.message.as_str(), for_failure(&task.message)),
+            (_, error) => Problem::new(error, for_failure(error)),
         };
         let on = if task.node.is_some() { format!(" on {}", self.host(task)) } else { String::new() };
-        format!("{}{on}: {text}", task.state)
+        problem.causing(&format!("{}{on}", task.state))
     }
 
     /// Returns the host name of a task's node, its id if the node is unknown, or `no node`.
@@ -152,8 +165,14 @@ impl ServiceObservation<'_> {
         self.nodes.get(task.node.as_ref()?)
     }
 
-    pub(crate) fn message(&self) -> String {
-        self.service.update.as_ref().map(|update| update.message.clone()).unwrap_or_default()
+    /// Returns what the engine says about the update.
+    pub(crate) fn message(&self) -> Problem {
+        let message = self.service.update.as_ref().map_or("", |update| &update.message);
+        Problem::new(message, for_failure(message))
+    }
+
+    pub(crate) fn silent_node(&self, task: &Task) -> SilentNode {
+        SilentNode { host: self.host(task), state: self.node(task).map(|node| node.state.clone()) }
     }
 
     pub(crate) fn is_heard(&self, task: &Task) -> bool {
@@ -215,21 +234,18 @@ impl ServiceObservation<'_> {
         self.tasks.iter().find(is_overtaken).map(|old| self.host(old))
     }
 
-    /// Returns the number of tasks that have to run, or the reason why none can.
-    pub(crate) fn wanted(&self) -> Result<u64, String> {
+    /// Returns the number of tasks that have to run; `None` if none of its nodes takes one.
+    pub(crate) fn wanted(&self) -> Option<u64> {
         match self.service.mode {
-            ServiceMode::Replicated(replicas) => return Ok(replicas),
+            ServiceMode::Replicated(replicas) => return Some(replicas),
             // A job's tasks run one after another: waiting for the first one is enough.
-            ServiceMode::ReplicatedJob(completions) => return Ok(completions.min(1)),
+            ServiceMode::ReplicatedJob(completions) => return Some(completions.min(1)),
             _ => {}
         }
         let candidates = candidates(self.service, self.nodes.values());
         let takes = |node: &&&Node| node.takes_tasks() && admits(&self.service.places, node);
         let count = candidates.iter().filter(takes).count() as u64;
-        match (count, candidates.is_empty()) {
-            (0, false) => Err("none of its nodes accepts new tasks now".to_owned()),
-            _ => Ok(count),
-        }
+        (count > 0 || candidates.is_empty()).then_some(count)
     }
 
     /// Returns whether the engine's rollback holds a task back for the one before it in its slot, which never ran.
@@ -239,54 +255,33 @@ impl ServiceObservation<'_> {
         task.desired < TaskState::Running && earlier().max_by_key(|old| old.created).is_some_and(Task::is_unplaced)
     }
 
-    /// Explains what the missing tasks wait for.
-    pub(crate) fn missing(&self, up: u64, wanted: u64) -> Verdict {
-        let head = format!("{up} of {wanted} tasks run as planned");
-        let awaited =
-            |task: &&Task| self.is_fresh(task) && !task.state.is_over() && task.desired <= TaskState::Complete;
-        let silent = |task: &&Task| task.state == TaskState::Running && !self.is_heard(task);
+    /// Returns what the missing tasks wait for.
+    pub(crate) fn missing(&self, up: u64, wanted: u64) -> Wait {
         let next = self
             .tasks
             .iter()
-            .filter(awaited)
-            .filter(|task| task.state != TaskState::Running || silent(task))
+            .filter(|task| self.is_fresh(task) && !task.state.is_over() && task.desired <= TaskState::Complete)
+            .filter(|task| task.state != TaskState::Running || !self.is_heard(task))
             .max_by_key(|task| (task.desired == TaskState::Running, !task.error.is_empty(), task.created));
         let Some(task) = next else {
             let delay = self.service.policy.delay;
             let is_updating = self.service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating);
-            if is_updating && up > 0 && !delay.is_zero() {
-                return waiting(&format!("{head}; the next follows after the update delay ({})", span(delay)), false);
-            }
-            return waiting(&head, false);
+            let is_delayed = is_updating && up > 0 && !delay.is_zero();
+            return Wait::Tasks { up, wanted, next: is_delayed.then_some(NextTask::AfterDelay(delay)) };
         };
-        let host = self.host(task);
-        if silent(&task) {
-            let state = self.node(task).map_or("gone", |node| node.state.as_str());
-            return waiting(&format!("{head}; one is on {host}, which does not respond ({state})"), true);
-        }
-        // A port or a maximum per node is taken until the old task has stopped: no reason to worry yet.
-        let is_leaving = self.tasks.iter().any(|old| old.lingers() && self.is_heard(old));
-        match task.state {
-            TaskState::Pending if is_leaving => {
-                waiting(&format!("{head}; the next is waiting for an old task to stop"), false)
+        let is_on_its_way = matches!(task.state, TaskState::Pending | TaskState::Preparing | TaskState::Starting);
+        let next = match task.state {
+            TaskState::Running => NextTask::Unheard(self.silent_node(task)),
+            // A port or a maximum per node is taken until the old task has stopped: no reason to worry yet.
+            TaskState::Pending if self.tasks.iter().any(|old| old.lingers() && self.is_heard(old)) => {
+                NextTask::AfterOldTask
             }
-            _ if !task.error.is_empty() => waiting(&task.error, true),
-            TaskState::Preparing => {
-                waiting(&format!("{head}; {host} is pulling the image for the next (preparing)"), false)
-            }
-            TaskState::Starting => waiting(
-                &format!("{head}; the next is starting on {host}; its health check, if any, has not passed yet"),
-                false,
-            ),
-            TaskState::Pending => waiting(&format!("{head}; the next has no node yet (pending)"), true),
-            _ if self.follows_unplaced(task) => {
-                waiting(&format!("{head}; the engine waits a minute for an old task that never had a node"), false)
-            }
-            _ if task.desired < TaskState::Running => {
-                waiting(&format!("{head}; the next is waiting for an old task to stop"), false)
-            }
-            _ => waiting(&format!("{head}; the next is {}", task.state), false),
-        }
+            _ if !task.error.is_empty() => return Wait::Scheduler(task.error.to_string()),
+            _ if !is_on_its_way && self.follows_unplaced(task) => NextTask::AfterUnplacedTask,
+            _ if !is_on_its_way && task.desired < TaskState::Running => NextTask::AfterOldTask,
+            _ => NextTask::In { state: task.state.clone(), host: self.host(task) },
+        };
+        Wait::Tasks { up, wanted, next: Some(next) }
     }
 
     /// Returns whether a client requested the engine's rollback.
@@ -329,14 +324,17 @@ impl ServiceObservation<'_> {
     /// Returns when a new task was killed, if its node was written at about that time. An engine that connects causes such a
     /// write, but so do overlay networks and labels, so a cause that the task's error names comes first.
     fn killed_by_restart(&self, task: &Task) -> Option<Time> {
-        if task.error.contains("unhealthy") || task.error.contains("OOM") {
+        if task.was_unhealthy() || task.error.contains("OOM") {
             return None;
         }
         // Without a successor, the step would wait for ever while the service is down.
         if self.service.restart == RestartCondition::None {
             return None;
         }
-        let at = task.since.filter(|_| task.state == TaskState::Failed && self.is_new(task))?;
+        if task.state != TaskState::Failed || !self.is_new(task) {
+            return None;
+        }
+        let at = task.since?;
         let connected = self.node(task)?.written.filter(|written| Some(*written) > task.created)?;
         let is_killed = task.exit_code.is_some_and(|code| STOPPED.contains(&code));
         (is_killed && at.since(connected).max(connected.since(at)) <= TOGETHER).then_some(at)
@@ -358,7 +356,7 @@ impl ServiceObservation<'_> {
 
     /// Returns whether every slot has run the target, or runs it.
     pub(crate) fn has_run_to_its_end(&self) -> bool {
-        self.ends() && self.wanted().is_ok_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
+        self.ends() && self.wanted().is_some_and(|wanted| self.up().len() as u64 >= wanted) && self.old().is_none()
     }
 
     /// Returns whether a task has completed, and stands for its slot. The engine does not run a slot again whose last task
@@ -378,13 +376,5 @@ impl ServiceObservation<'_> {
     pub(crate) fn completed(&self) -> impl Iterator<Item = &Task> {
         let is_it = |task: &&Task| task.state == TaskState::Complete && task.image == self.target && self.is_new(task);
         self.tasks.iter().filter(is_it).filter(|task| self.may_end(task))
-    }
-
-    /// Says why the engine objects to a task that completed as it may.
-    pub(crate) fn describe_completion(&self) -> String {
-        format!(
-            "it exited with code 0, and within {} the engine counts that as a failure",
-            span(monitor_time(&self.service.policy))
-        )
     }
 }

@@ -1,41 +1,30 @@
 //! The judgement on a step that is being watched.
 
-/// The judgement on a step's rollout.
+use super::wait::Wait;
+use crate::text::problem::Problem;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// A rollout that has not converged yet.
-    Pending {
-        /// The reason, for display.
-        waits: String,
-        /// Set when waiting is unlikely to help, for example when the scheduler finds no suitable node.
-        stuck: bool,
-    },
+    Pending(Wait),
     /// All desired tasks run the target, and no old task is left.
     Converged,
-    /// A new task failed, or the engine paused the update.
+    /// A new task failed, or the engine paused the update. `sequel` says what the engine did then.
     Failed {
-        /// The cause, for display.
-        why: String,
+        cause: Problem,
+        sequel: Option<&'static str>,
     },
     /// The engine paused the update because an engine ended a task by itself, or a one-shot completed. Neither speaks
     /// against the target: the update can go on.
-    PausedWithoutFault {
-        /// The cause, for display.
-        why: String,
-    },
-    /// The engine rolled the service back automatically.
-    RolledBackByEngine {
-        /// The cause, for display.
-        why: String,
-    },
-    /// Another client changed the service.
+    PausedWithoutFault(Problem),
+    RolledBackByEngine(Problem),
+    /// Another client changed the service or the node.
     Superseded {
-        /// The other client's change, for display.
         what: String,
     },
 }
 
-/// Returns the verdict on a rollout that has not converged yet.
-pub(crate) fn waiting(waits: &str, stuck: bool) -> Verdict {
-    Verdict::Pending { waits: waits.to_owned(), stuck }
+impl Verdict {
+    pub(crate) fn failed(cause: Problem) -> Self {
+        Self::Failed { cause, sequel: None }
+    }
 }

@@ -266,7 +266,10 @@ fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
         let (labels, id) = (&entry.slot.labels, &entry.slot.change);
         if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
             let (state, by) = (entry.outcome(), operator_name(&labels.by));
-            all.push(format!("a change of {} by {by} is {state}: {} (pinnace resume {id})", labels.group, labels.sum));
+            all.push(format!(
+                "a change of {} by {by} is {state}: {} (pinnace resume {id})",
+                labels.group, labels.summary
+            ));
         }
     }
     let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
@@ -284,8 +287,7 @@ fn went_back(entry: &TimelineEntry<'_>) -> bool {
     match entry {
         TimelineEntry::Change(change) => {
             let labels = &change.slot.labels;
-            let is_rollback =
-                change.record.as_ref().map_or(labels.sum.starts_with("rollback"), |it| it.plan.is_rollback());
+            let is_rollback = change.record.as_ref().map_or(change.slot.may_be_rollback(), |it| it.plan.is_rollback());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
                 || labels.units.contains(&StepState::RolledBack)

@@ -634,6 +634,7 @@ pub(super) mod tests {
                 pins_after: None,
                 accepts: Vec::new(),
                 ends_hold: None,
+                concurrent: Vec::new(),
                 steps: vec![unit],
                 findings: Vec::new(),
                 extra: serde_json::Map::new(),
@@ -655,7 +656,7 @@ pub(super) mod tests {
                 by: String::new(),
                 why: String::new(),
                 at: Some(at(hours_ago)),
-                sum: String::new(),
+                summary: String::new(),
                 home: String::new(),
                 extra: std::collections::BTreeMap::new(),
             };

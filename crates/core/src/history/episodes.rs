@@ -71,11 +71,7 @@ fn takes_a_node(entry: &TimelineEntry<'_>) -> bool {
     match entry {
         TimelineEntry::Change(change) => match &change.record {
             Some(record) => record.plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain)),
-            // Without its record, only the stored summary tells.
-            None => {
-                change.slot.group().is_some_and(|group| group.kind == GroupKind::Nodes)
-                    && change.slot.labels.sum.contains("drain")
-            }
+            None => change.slot.may_be_drain(),
         },
         TimelineEntry::Event(event) => {
             matches!(&event.what, ExternalEventKind::Node { condition, .. } if condition == "down" || condition == "drained")

@@ -547,7 +547,7 @@ mod tests {
             by: String::new(),
             why: String::new(),
             at: None,
-            sum: String::new(),
+            summary: String::new(),
             home: String::new(),
             extra: std::collections::BTreeMap::new(),
         }
@@ -575,6 +575,7 @@ mod tests {
             pins_after: None,
             accepts: Vec::new(),
             ends_hold: None,
+            concurrent: Vec::new(),
             steps: vec![unit],
             findings: Vec::new(),
             extra: serde_json::Map::new(),

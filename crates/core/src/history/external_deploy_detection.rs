@@ -48,6 +48,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         pins_after: None,
         accepts: Vec::new(),
         ends_hold: None,
+        concurrent: Vec::new(),
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         findings: Vec::new(),
         extra: UnknownKeys::new(),

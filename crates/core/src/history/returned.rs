@@ -108,7 +108,7 @@ fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
     match labels.state {
         _ if entry.slot.is_foreign() => false,
         ChangeState::RolledBackByUser => labels.units.contains(&StepState::RolledBack),
-        ChangeState::Done | ChangeState::Partial => labels.sum.contains(StepAction::Rollback.label()),
+        ChangeState::Done | ChangeState::Partial => entry.slot.may_be_rollback(),
         _ => false,
     }
 }

@@ -287,7 +287,7 @@ fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     {
         return part.after == Some(to) || (goes_back && part.after == Some(from));
     }
-    edits_path(step, &part.path) || step.image().is_some_and(|image| image.may_write(&part.path, goes_back))
+    edits_path(step, &part.path) || step.may_write(&part.path, goes_back)
 }
 
 /// Stored with events, as their client.

@@ -256,7 +256,7 @@ fn describe_change(entry: &ChangeEntry, of: impl Fn(&str) -> String) -> String {
         return "change of a newer pinnace".to_owned();
     }
     let Some(record) = &entry.record else {
-        return clean(&entry.slot.labels.sum);
+        return clean(&entry.slot.labels.summary);
     };
     if record.plan.kind == PlanKind::Nodes {
         return clean(&record.plan.describe_nodes());

@@ -2,12 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeSlot, SlotContent, StepState};
+use super::SlotContent;
 
 /// The label with a letter for each step, up to the last that was held.
 const HOLD: &str = "pinnace.hold";
-/// The end of a slot's summary while its change waits in a hold.
-pub const HELD: &str = " is held: release the rest, or take the canary back";
 
 /// Where a step with a canary stands.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,14 +49,5 @@ impl SlotContent {
             HoldState::LETTERS.into_iter().find(|(_, known)| *known == state).map_or('-', |(letter, _)| letter)
         };
         self.extra.insert(HOLD.to_owned(), (0..=unit).map(letter).collect());
-    }
-}
-
-impl ChangeSlot {
-    /// Returns the step in whose hold the change waits. Any operator may decide about it, whether or not its owner lives.
-    pub fn held_unit(&self) -> Option<usize> {
-        let labels = &self.labels;
-        let is_held = |at: &usize| labels.units[*at] == StepState::Updating && labels.hold(*at).stands();
-        (0..labels.units.len()).find(is_held).filter(|_| labels.sum.ends_with(HELD) && !labels.state.is_terminal())
     }
 }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, StepState, sightings as sightings_of};
+use crate::journal::{ChangeSlot, ChangeState, ExternalDeploy, ExternalEvent, StepState};
 use crate::plan::{ChangeRecord, Step};
 use crate::swarm::GroupKey;
 use crate::swarm::id::{ChangeId, ServiceId};
@@ -114,7 +114,7 @@ pub fn sightings<'a>(events: impl IntoIterator<Item = &'a LocalEvent>) -> BTreeM
     let mut by_group: BTreeMap<GroupKey, Vec<ExternalDeploy>> = BTreeMap::new();
     for event in events {
         if let Some(LoggedEventKind::Seen { record }) = event.kind() {
-            by_group.entry(record.plan.group.clone()).or_default().extend(sightings_of(record));
+            by_group.entry(record.plan.group.clone()).or_default().extend(super::sightings(record));
         }
     }
     by_group
@@ -253,6 +253,7 @@ mod tests {
             pins_after: Some("image = \"pg:2\"\n".into()),
             accepts: Vec::new(),
             ends_hold: None,
+            concurrent: Vec::new(),
             steps: Vec::new(),
             findings: Vec::new(),
             extra: v1::UnknownKeys::new(),

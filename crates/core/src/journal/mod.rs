@@ -10,6 +10,8 @@ mod group_history;
 mod hold;
 pub mod local_log;
 mod prune;
+mod question;
+mod sentences;
 mod slot;
 mod temporary_policy;
 mod vanished_groups;
@@ -20,7 +22,7 @@ pub use external_deploy::{ExternalDeploy, sightings};
 pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events, is_well, may_be_same_revision};
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
-pub use hold::{HELD, HoldState};
+pub use hold::HoldState;
 pub use prune::{JournalEntryContent, StoredConfig, doomed};
 pub use slot::{
     ChangeSlot, OperatorCommandEntry, STILL, SlotContent, SlotIdleTimer, TAKEOVER, operator_name, slot_name,
@@ -35,11 +37,13 @@ use crate::swarm::hex;
 
 /// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = 3;
+pub const VERSION: u32 = 4;
 /// The oldest version. It is written for everything that needs nothing newer, so that older programs can finish it.
 pub(crate) const FIRST_VERSION: u32 = 1;
 /// The version with tagged steps, restored revisions and temporary policies.
 pub(crate) const TAGGED_VERSION: u32 = 3;
+/// The version that lists the gates of each step, and holds the policy of the execution.
+pub(crate) const GATED_VERSION: u32 = 4;
 /// The common prefix of the names of all journal configs.
 pub const PREFIX: &str = "pinnace.";
 /// The prefix of a record's config name.
@@ -100,6 +104,11 @@ impl StepState {
         (Self::Failed, 'f', "failed"),
         (Self::Superseded, 'o', "superseded"),
     ];
+
+    /// Returns whether the step has no result yet.
+    pub fn is_open(self) -> bool {
+        matches!(self, Self::Untouched | Self::Updating | Self::RollingBack)
+    }
 
     /// Returns the letter that a slot stores.
     pub fn letter(self) -> char {

@@ -3,9 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use super::temporary_policy::TemporaryPolicy;
-use super::{ChangeState, FIRST_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, TAGGED_VERSION, UpdateIntent, VERSION};
-use crate::plan::ChangeRecord;
+use super::{
+    ChangeState, FIRST_VERSION, GATED_VERSION, LABEL_GROUP, LABEL_V, SLOT, StepState, TAGGED_VERSION, UpdateIntent,
+    VERSION,
+};
+use crate::change::PolicyChoice;
+use crate::plan::{ChangeRecord, NodeAction, Plan};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::clean;
@@ -57,11 +64,11 @@ pub struct SlotContent {
     /// The start time, by the owner's clock.
     pub at: Option<Time>,
     /// A one-line summary for display; stored with at most 200 bytes.
-    pub sum: String,
+    pub summary: String,
     /// The owner's process identity, `host boot-id pid`: on the same machine, a process that is gone is
     /// detected at once.
     pub home: String,
-    /// Labels of a newer version; they are kept when the slot is written.
+    /// The labels that not every slot has, and those of a newer version; they are kept when the slot is written.
     pub extra: BTreeMap<String, String>,
 }
 
@@ -75,6 +82,10 @@ impl SlotContent {
         let mut labels = self.extra.clone();
         // An older program would end the change and leave the policy in the spec.
         let v = if labels.contains_key(POLICIES) { v.max(TAGGED_VERSION) } else { v };
+        let v = match (self.json::<PolicyChoice>(EXECUTION), GroupKey::parse(&self.group)) {
+            (Some(choice), Some(group)) if choice.is_binding(&group) => v.max(GATED_VERSION),
+            _ => v,
+        };
         let steps: String = self.units.iter().map(|step| step.letter()).collect();
         let pairs = [
             (LABEL_V, v.to_string()),
@@ -89,11 +100,15 @@ impl SlotContent {
             ("pinnace.by", self.by.clone()),
             ("pinnace.why", self.why.clone()),
             ("pinnace.at", self.at.map(|at| at.to_string()).unwrap_or_default()),
-            ("pinnace.sum", truncated(&self.sum, 200)),
+            ("pinnace.sum", self.stored_summary().to_owned()),
             ("pinnace.home", self.home.clone()),
         ];
         labels.extend(pairs.into_iter().map(|(key, value)| (key.to_owned(), value)));
         labels
+    }
+
+    pub(super) fn stored_summary(&self) -> &str {
+        &self.summary[..self.summary.floor_char_boundary(200)]
     }
 
     /// Returns whether both are stored as the same labels; a long summary is truncated there.
@@ -109,8 +124,40 @@ const POLICIES: &str = "pinnace.policies";
 const JOB: &str = "pinnace.job";
 /// The label that names a switchover, from before it is asked for until it is answered.
 const SWITCHOVER: &str = "pinnace.switchover";
+/// The label with the policy that an operator chose at a takeover, as JSON; it overrides the record's.
+const EXECUTION: &str = "pinnace.execution";
+const KIND: &str = "pinnace.kind";
 
 impl SlotContent {
+    pub(super) fn json<T: DeserializeOwned>(&self, label: &str) -> Option<T> {
+        serde_json::from_str(self.extra.get(label)?).ok()
+    }
+
+    pub(super) fn set_json(&mut self, label: &str, value: Option<impl Serialize>) {
+        self.set(label, value.and_then(|value| serde_json::to_string(&value).ok()));
+    }
+
+    fn set(&mut self, label: &str, text: Option<String>) {
+        match text {
+            Some(text) => self.extra.insert(label.to_owned(), text),
+            None => self.extra.remove(label),
+        };
+    }
+
+    pub(super) fn kind(&self) -> Option<&str> {
+        self.extra.get(KIND).map(String::as_str)
+    }
+
+    /// Says what the change does, for those who have not read its record.
+    pub fn set_kind(&mut self, plan: &Plan) {
+        let drains = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain));
+        self.set(KIND, Some(if drains { "drain" } else { plan.kind.as_str() }.to_owned()));
+    }
+
+    pub fn set_execution(&mut self, choice: Option<PolicyChoice>) {
+        self.set_json(EXECUTION, choice);
+    }
+
     pub fn job(&self) -> Option<String> {
         self.extra.get(JOB).cloned()
     }
@@ -120,10 +167,7 @@ impl SlotContent {
     }
 
     pub fn announce_switchover(&mut self, what: Option<String>) {
-        match what {
-            Some(what) => self.extra.insert(SWITCHOVER.to_owned(), what),
-            None => self.extra.remove(SWITCHOVER),
-        };
+        self.set(SWITCHOVER, what);
     }
 
     /// Returns whether Patroni may be carrying out a switchover of this change.
@@ -133,14 +177,11 @@ impl SlotContent {
 
     /// Returns the policies that may still have to be restored; none if the label cannot be read.
     pub fn policies(&self) -> Vec<TemporaryPolicy> {
-        self.extra.get(POLICIES).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+        self.json(POLICIES).unwrap_or_default()
     }
 
     pub fn set_policies(&mut self, policies: &[TemporaryPolicy]) {
-        match serde_json::to_string(policies).ok().filter(|_| !policies.is_empty()) {
-            Some(text) => self.extra.insert(POLICIES.to_owned(), text),
-            None => self.extra.remove(POLICIES),
-        };
+        self.set_json(POLICIES, (!policies.is_empty()).then_some(policies));
     }
 }
 
@@ -193,7 +234,7 @@ impl ChangeSlot {
             by: take("pinnace.by"),
             why: take("pinnace.why"),
             at: Time::parse(&take("pinnace.at")),
-            sum: take("pinnace.sum"),
+            summary: take("pinnace.sum"),
             home: take("pinnace.home"),
             extra: left,
         };
@@ -217,6 +258,16 @@ impl ChangeSlot {
         !(FIRST_VERSION..=VERSION).contains(&self.v)
     }
 
+    /// Returns the policy under which the change goes on; `None` if it has a format, a step, a gate or a policy that only a newer
+    /// pinnace knows.
+    pub fn resumable_policy(&self, record: &ChangeRecord) -> Option<PolicyChoice> {
+        if self.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
+            return None;
+        }
+        let recorded = record.policy()?;
+        if self.labels.extra.contains_key(EXECUTION) { self.labels.json(EXECUTION) } else { Some(recorded) }
+    }
+
     /// Returns whether nothing was ever posted for the change: no step is touched and no POST is announced.
     pub fn is_unbegun(&self) -> bool {
         self.labels.post.is_none() && self.labels.units.iter().all(|step| *step == StepState::Untouched)
@@ -234,11 +285,6 @@ impl ChangeSlot {
     pub fn group(&self) -> Option<GroupKey> {
         GroupKey::parse(&self.labels.group)
     }
-}
-
-/// Truncates a text to at most `most` bytes, at a character boundary.
-pub(crate) fn truncated(text: &str, most: usize) -> String {
-    text[..text.floor_char_boundary(most)].to_owned()
 }
 
 // The orders that a slot names: who pressed what, and who took the change over. Every manager reads them with the slot, also

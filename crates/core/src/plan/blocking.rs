@@ -22,7 +22,7 @@ impl Planner<'_> {
     /// Blocks the steps of the services that an error names, unless the operator allowed it. An error that names no service
     /// blocks all steps.
     pub(super) fn block(&mut self) {
-        let is_delegated = self.steps.iter().any(|step| step.via.is_some());
+        let is_delegated = self.steps.iter().any(|step| step.via().is_some());
         let mut blocked = BTreeSet::new();
         let mut blocks_all = false;
         for error in self.findings.iter_mut().filter(|finding| finding.severity == Severity::Error) {

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 
 use super::{ChangeRecord, Plan, Step};
-use crate::journal::ChangeSlot;
+use crate::change::Concern;
+use crate::journal::{ChangeSlot, SlotContent};
 use crate::plan::finding::Code;
 use crate::swarm::id::ServiceId;
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState};
@@ -15,17 +16,16 @@ use crate::text::sanitize::clean;
 /// A reason to ask before the next update: something that began since the plan was made.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interference {
-    /// The beginning of its description, which names it: a text that contains it has informed the operator.
-    name: String,
-    /// The rest of its description.
-    rest: String,
+    pub concern: Concern,
+    pub text: String,
 }
 
 impl Interference {
     /// Returns the interference of another group's change with the steps of a plan; `None` if it has ended, or touches none
     /// of their tasks. Without its record, it may touch them all.
     pub fn of_change(
-        (group, steps): (&GroupKey, &[Step]),
+        group: &GroupKey,
+        steps: &[Step],
         slot: &ChangeSlot,
         record: Option<&ChangeRecord>,
     ) -> Option<Self> {
@@ -36,47 +36,32 @@ impl Interference {
             }
             None => !steps.is_empty(),
         };
-        (may_touch(group, slot) && is_shared).then(|| Self::new(slot))
-    }
-
-    fn new(slot: &ChangeSlot) -> Self {
-        let labels = &slot.labels;
-        Self {
-            name: format!("change {}", clean(&slot.change)),
-            rest: format!(
-                "of {} by {} is not finished ({}), and touches the same tasks",
-                clean(&labels.group),
-                clean(&labels.by),
-                labels.state.label()
-            ),
+        if !may_touch(group, slot) || !is_shared {
+            return None;
         }
+        let SlotContent { group, by, state, .. } = &slot.labels;
+        let text = format!(
+            "change {} of {group} by {by} is not finished ({}), and touches the same tasks",
+            slot.change,
+            state.label()
+        );
+        Some(Self { concern: Concern::OtherChange(slot.change.clone()), text: clean(&text) })
     }
 
     /// Returns an interference for each host of a step's tasks that runs none now: it was drained, is down or left the swarm.
     pub fn of_nodes(step: &Step, nodes: &[Node]) -> Vec<Self> {
-        let of_host = |host: &str| {
+        let mut found = Vec::new();
+        for host in step.hosts.split(',').filter(|host| !host.is_empty()) {
             let why = match nodes.iter().find(|node| node.hostname == host) {
                 None => "it left the swarm".to_owned(),
                 Some(node) if node.state != NodeState::Ready => format!("it is {}", node.state),
                 Some(node) if node.availability == Availability::Drain => "it was drained".to_owned(),
-                Some(_) => return None,
+                Some(_) => continue,
             };
-            Some(Self {
-                name: format!("{} no longer runs tasks", clean(host)),
-                rest: format!("of {}: {why}", clean(&step.name)),
-            })
-        };
-        step.hosts.split(',').filter(|host| !host.is_empty()).filter_map(of_host).collect()
-    }
-
-    /// Returns whether a text that the operator has seen names it.
-    pub fn is_named_in(&self, text: &str) -> bool {
-        text.contains(&self.name)
-    }
-
-    /// Describes it in one line.
-    pub fn describe(&self) -> String {
-        format!("{} {}", self.name, self.rest)
+            let text = clean(&format!("{host} no longer runs tasks of {}: {why}", step.name));
+            found.push(Self { concern: Concern::AbsentHost(host.to_owned()), text });
+        }
+        found
     }
 }
 
@@ -149,7 +134,7 @@ mod tests {
             by: "ann".into(),
             why: String::new(),
             at: None,
-            sum: String::new(),
+            summary: String::new(),
             home: String::new(),
             extra: [].into(),
         };
@@ -185,10 +170,11 @@ mod tests {
             let draft = planned(&world, &goal);
             assert_eq!(draft.wants, [].into(), "{context}");
             let finding = draft.plan.findings.iter().find(|finding| finding.is(Code::ConcurrentChange));
-            let found = Interference::of_change((goal.group(), &draft.plan.steps), &slot, Some(&record));
+            let found = Interference::of_change(goal.group(), &draft.plan.steps, &slot, Some(&record));
             assert_eq!((finding.is_some(), found.is_some()), (is_shared, is_shared), "{context}");
             if let (Some(finding), Some(found)) = (finding, found) {
-                assert!(found.is_named_in(&finding.message), "{}", finding.message);
+                assert_eq!(found.text, finding.message);
+                assert_eq!(draft.plan.concurrent, std::slice::from_ref(&slot.change));
             }
         }
     }
@@ -229,7 +215,7 @@ mod tests {
             (nodes("a", |node| node.state = NodeState::Down), Some("it is down")),
             (nodes("a", |node| node.hostname = "d".into()), Some("it left the swarm")),
         ] {
-            let found: Vec<String> = Interference::of_nodes(&unit, &now).iter().map(Interference::describe).collect();
+            let found: Vec<String> = Interference::of_nodes(&unit, &now).iter().map(|one| one.text.clone()).collect();
             let wanted = wanted.map(|why| format!("a no longer runs tasks of web: {why}"));
             assert_eq!(found, wanted.into_iter().collect::<Vec<_>>());
         }

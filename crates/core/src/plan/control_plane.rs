@@ -309,13 +309,13 @@ impl<'a> Planner<'a> {
             fared: self.fared(service),
             ..ImageStep::new(service.id.clone(), from, to, service.rest.clone())
         };
+        let kind = StepKind::ControlPlane(super::DelegatedStep { request: Box::new(request.clone()), image: step });
         self.steps.push(Step {
             member: member_of(service),
             hosts: self.world.all_hosts(service).join(","),
             reasons,
             effect,
-            via: Some(Box::new(request.clone())),
-            ..Step::new(&service.name, StepAction::Update, StepKind::Image(step))
+            ..Step::new(&service.name, StepAction::Update, kind)
         });
     }
 }

@@ -22,7 +22,7 @@ impl<'a> Planner<'a> {
     /// Sorts the steps: the members of a database with known replicas first and the primary last; then the services that the
     /// operator ordered are moved to the front.
     pub(crate) fn order(&mut self) {
-        if self.steps.iter().any(|step| step.via.is_some()) {
+        if self.steps.iter().any(|step| step.via().is_some()) {
             return;
         }
         let Self { world, managed, .. } = *self;
@@ -66,9 +66,7 @@ impl<'a> Planner<'a> {
 
     /// Adds a finding if the plan restarts several members of a database.
     pub(crate) fn note_members(&mut self) {
-        for places in
-            self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && step.party().is_none())
-        {
+        for places in self.databases(|step| step.action.is_active() && step.effect.restarts > 0 && !step.has_party()) {
             let members: Vec<(&Step, &Service)> =
                 places.iter().map(|at| &self.steps[*at]).filter_map(|step| Some((step, self.service(step)?))).collect();
             let found = match self.group.kind {

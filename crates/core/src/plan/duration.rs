@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Plan, Step, StepKind};
+use super::{Plan, Step};
 use crate::plan::check::planned_update::one_shot;
 use crate::swarm::world::World;
 use crate::swarm::{Service, UpdatePolicy};
@@ -25,7 +25,7 @@ pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
 /// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
 pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
     let start = service.and_then(|service| world.memory().last_start(&service.id)).unwrap_or_default().max(START);
-    let (Some(service), StepKind::Image(image)) = (service, &step.kind) else {
+    let Some(service) = step.image().and(service) else {
         let stops = step.effect.restarts + step.effect.ends > 0;
         return if stops { STOP + start } else { start };
     };
@@ -35,7 +35,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
     let batch = if runs_none || policy.start_first { start } else { STOP + start };
     let is_watched =
         batches > 0 && !service.mode.is_job() && !one_shot::has_finished(service, world.tasks(&service.id));
-    let held = image.care.canary.and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
+    let held = step.canary().and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
     let monitor = if is_watched { policy.monitor } else { START }.saturating_add(held);
     batch
         .saturating_mul(batches)

@@ -20,6 +20,7 @@ mod options;
 mod patroni;
 mod planner;
 mod precautions;
+mod record;
 mod saved;
 mod step_checks;
 mod steps;
@@ -32,15 +33,16 @@ pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use freshness::moved;
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope};
-pub use model::{Acceptance, ChangeRecord, PlacedImageStep, Plan, PlanKind, identity};
+pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, identity};
 pub use options::{
     CareOptions, CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via,
     forbids_start_first, needs_stop_first,
 };
 pub use planner::{PlanDraft, plan};
 pub use precautions::forbids_canary;
+pub use record::ChangeRecord;
 pub use saved::{SavedPlan, SavedPlanError};
-pub use steps::image::care::{Canary, Pull};
+pub use steps::gate::{Canary, GateWait, PlannedGate, Pull};
 pub use steps::image::judge::{assess_canary, assess_image};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep};
@@ -57,6 +59,6 @@ pub use steps::scale::planning::forbids_scaling;
 pub use steps::scale::{Replicas, ScaleStep, counted_replicas};
 pub use steps::unknown::UnknownStep;
 pub use steps::{
-    CandidateNode, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction, StepKind,
-    StepService, Target, TaskImpact, TaskWords, UnknownKeys, Values,
+    CandidateNode, DelegatedStep, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step,
+    StepAction, StepKind, StepService, Target, TaskImpact, TaskWords, UnknownKeys, Values,
 };

@@ -1,5 +1,4 @@
-//! The types of a plan, and of the change record that contains it: stored in the journal, saved in files
-//! and printed as JSON.
+//! The types of a plan: stored in the journal, saved in files and printed as JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +7,8 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::steps::image::ImageStep;
-use super::steps::{Inverse, Step, StepAction, StepKind, Target, UnknownKeys};
-use super::stored::Unit;
+use super::steps::{Inverse, Step, StepAction, StepForm, StepKind, Target, UnknownKeys};
+use super::stored;
 use crate::journal::{FIRST_VERSION, sorted_hash};
 use crate::plan::finding::{Code, Finding, Guess, Severity};
 use crate::swarm::id::{ChangeId, ServiceId};
@@ -95,6 +94,9 @@ pub struct Plan {
     /// The held change of the group that it ends first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_hold: Option<super::EndedHold>,
+    /// The unfinished changes that it warns of, because they touch the same tasks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub concurrent: Vec<ChangeId>,
     /// The findings of the checks and of the planner.
     pub findings: Vec<Finding>,
     /// Keys that this version does not know.
@@ -129,6 +131,18 @@ pub struct PlacedImageStep<'a> {
 }
 
 impl Plan {
+    /// Gives the plan the oldest format that can hold it, so that an older program can finish it.
+    pub fn use_oldest_format(&mut self) {
+        self.use_format(self.steps.iter().map(stored::oldest_format).fold(self.kind.format(), u32::max));
+    }
+
+    pub(super) fn use_format(&mut self, format: u32) {
+        self.v = format;
+        for step in &mut self.steps {
+            step.form = StepForm::of(format);
+        }
+    }
+
     /// Returns the steps that post an update, with their index in the plan.
     pub fn active(&self) -> impl Iterator<Item = (usize, &Step)> {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
@@ -140,8 +154,8 @@ impl Plan {
         [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
     }
 
-    /// Returns whether a step is of a kind that only a newer pinnace knows.
-    pub fn has_unknown_step(&self) -> bool {
+    /// Returns whether a step has a kind or a gate that only a newer pinnace knows.
+    pub(crate) fn has_unknown_step(&self) -> bool {
         self.steps.iter().any(|step| matches!(step.kind, StepKind::Unknown(_)))
     }
 
@@ -268,32 +282,12 @@ impl Plan {
 /// Returns the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is
 /// done, and over nothing that only ages.
 pub fn identity(plan: &Plan) -> String {
-    let steps: Vec<Value> = plan.steps.iter().map(|step| Unit::from(step).identity()).collect();
+    let steps: Vec<Value> = plan.steps.iter().map(stored::identity).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);
     // A saved plan that accepts nothing keeps the id that an older program gave it.
     let all = if plan.accepts.is_empty() { all } else { serde_json::json!([all, plan.accepts]) };
     let all = plan.ends_hold.as_ref().map_or_else(|| all.clone(), |hold| serde_json::json!([all, hold]));
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
-}
-
-/// The immutable part of a change in the journal.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangeRecord {
-    /// The format version, that of the plan.
-    pub v: u32,
-    /// The change's id, a `UUIDv7`.
-    pub change: ChangeId,
-    pub plan: Plan,
-    /// Keys that this version does not know.
-    #[serde(flatten)]
-    pub extra: UnknownKeys,
-}
-
-impl ChangeRecord {
-    /// Returns the size of its JSON as the journal stores it, in bytes.
-    pub fn size(&self) -> usize {
-        serde_json::to_vec(self).map_or(usize::MAX, |data| data.len())
-    }
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl<'a> Planner<'a> {
             let stops_tasks = step.action.is_active() && step.effect.restarts + step.effect.ends > 0;
             let is_drain =
                 step.node_action() == Some(NodeAction::Drain) || step.replicas().is_some_and(|count| count.to == 0);
-            if stops_tasks && step.via.is_none() && (step.image().is_some() || is_drain) {
+            if stops_tasks && step.via().is_none() && (step.image().is_some() || is_drain) {
                 stopped.extend(step.touched().into_iter().filter_map(|id| Some((at, self.world.services.get(id)?))));
             }
         }
@@ -133,7 +133,7 @@ impl<'a> Planner<'a> {
             if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
                 pace.together = false;
             }
-            step.members.push(rule);
+            step.add_gates([super::PlannedGate::Patroni(rule)]);
         }
         let has_primary = members.iter().any(|one| PlannedRole::of(cluster, one.member) >= PlannedRole::Unknown);
         if !members.is_empty() && (!is_drain || has_primary) {
@@ -217,10 +217,10 @@ impl<'a> Planner<'a> {
 
     /// Lets the members change places with each other, whatever order the operator chose; all other steps keep theirs.
     fn order_members(&mut self) {
-        let is_member = |step: &Step| step.node().is_none() && !step.members.is_empty();
+        let is_member = |step: &Step| step.node().is_none() && step.members().next().is_some();
         let places: Vec<usize> = (0..self.steps.len()).filter(|at| is_member(&self.steps[*at])).collect();
         let mut members: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
-        members.sort_by_key(|step| step.members[0].role);
+        members.sort_by_key(|step| step.members().next().map(|rule| rule.role));
         places.into_iter().zip(members).for_each(|(at, step)| self.steps[at] = step);
     }
 }

@@ -8,18 +8,17 @@ use super::{Acceptance, ChangeRecord, DriftResolution, Goal, Plan, PlanKind, Pla
 use crate::history::{evidence, failed_here};
 use crate::image::ImageRef;
 use crate::image::registry::{FactQuery, Facts};
-use crate::journal::{ChangeSlot, RECORD_LIMIT, TAGGED_VERSION};
+use crate::journal::{ChangeSlot, RECORD_LIMIT};
 use crate::pins;
 use crate::pins::PinDoc;
+use crate::plan::ImageRecord;
 use crate::plan::check;
 use crate::plan::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::plan::finding::{Code, Finding, Severity, gathered};
-use crate::plan::{ImageRecord, ImageStep};
 use crate::swarm::databases::control_plane::ManagedDatabase;
-use crate::swarm::id::ServiceId;
+use crate::swarm::id::{ChangeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, GroupKind, Service, member_of};
-use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -241,16 +240,14 @@ impl<'a> Planner<'a> {
         self.projected.get(id).or_else(|| self.world.services.get(id))
     }
 
-    /// Estimates the time of each step that is taken, and returns the oldest format that can hold them all.
-    fn complete_steps(&mut self) -> u32 {
-        let needs_it = |step: &Step| step.party().is_some() || step.image().is_some_and(ImageStep::needs_format_3);
-        let is_tagged = self.steps.iter().any(needs_it);
+    fn estimate_steps(&mut self) {
         for at in 0..self.steps.len() {
             let step = &self.steps[at];
-            let time = || estimate(step, step.service().and_then(|of| self.subject(of.id)), self.world).as_secs();
-            (self.steps[at].seconds, self.steps[at].is_tagged) = (step.action.is_active().then(time), is_tagged);
+            if step.action.is_active() {
+                let service = step.service().and_then(|of| self.subject(of.id));
+                self.steps[at].seconds = Some(estimate(step, service, self.world).as_secs());
+            }
         }
-        if is_tagged { TAGGED_VERSION } else { self.kind.format() }
     }
 
     fn finish(mut self) -> PlanDraft {
@@ -261,7 +258,7 @@ impl<'a> Planner<'a> {
         self.take_care();
         self.guard_members();
         self.busy();
-        self.concurrent_changes();
+        let concurrent = self.concurrent_changes();
         self.check_steps();
         // A step that an error blocks still says what it would do.
         let planned: Vec<usize> = (0..self.steps.len()).filter(|at| self.steps[*at].action.is_active()).collect();
@@ -275,8 +272,9 @@ impl<'a> Planner<'a> {
         if self.kind != PlanKind::Nodes {
             self.findings.iter_mut().for_each(Finding::name_service);
         }
+        self.estimate_steps();
         let mut plan = Plan {
-            v: self.complete_steps(),
+            v: 0,
             id: String::new(),
             created: self.now,
             swarm: self.world.engine.swarm.clone(),
@@ -289,9 +287,11 @@ impl<'a> Planner<'a> {
             steps: self.steps,
             accepts: self.accepts,
             ends_hold: self.ends_hold,
+            concurrent,
             findings: self.findings,
             extra: serde_json::Map::new(),
         };
+        plan.use_oldest_format();
         plan.id = identity(&plan);
         let mut record =
             ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };
@@ -331,15 +331,16 @@ impl<'a> Planner<'a> {
         let ChangeSlot { change, labels, .. } = &entry.slot;
         let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
         let hint =
-            format!("wait for its end, or end it: `h` opens it{IN_CONSOLE}, `pinnace resume {change}` elsewhere");
+            format!("wait for its end, or end it: `h` opens it in the console, `pinnace resume {change}` elsewhere");
         let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
         self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
     }
 
-    /// Warns of unfinished changes of other groups that touch the same tasks.
-    fn concurrent_changes(&mut self) {
+    /// Warns of unfinished changes of other groups that touch the same tasks, and returns them.
+    fn concurrent_changes(&mut self) -> Vec<ChangeId> {
+        let mut changes = Vec::new();
         if touched_services(&self.steps).is_empty() {
-            return;
+            return changes;
         }
         for history in self.world.histories() {
             let Some(entry) = history.unfinished().filter(|entry| may_touch(self.group, &entry.slot)) else { continue };
@@ -347,16 +348,18 @@ impl<'a> Planner<'a> {
                 self.wants.insert(FactQuery::Record(entry.slot.change.clone()));
                 continue;
             }
-            let found = Interference::of_change((self.group, &self.steps), &entry.slot, entry.record.as_ref());
-            self.findings.extend(found.map(|found| {
+            if let Some(found) = Interference::of_change(self.group, &self.steps, &entry.slot, entry.record.as_ref()) {
                 let hint = format!(
-                    "wait for its end, or end it first: `h` opens it{IN_CONSOLE}, `pinnace resume {}` elsewhere",
+                    "wait for its end, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
                     entry.slot.change
                 );
                 let subject = self.group.to_string();
-                Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.describe()).hint(hint)
-            }));
+                self.findings
+                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).hint(hint));
+                changes.push(entry.slot.change.clone());
+            }
         }
+        changes
     }
 }
 
@@ -477,7 +480,7 @@ mod tests {
             by: "root".into(),
             why: String::new(),
             at: Some(sample::NOW),
-            sum: String::new(),
+            summary: String::new(),
             home: String::new(),
             extra: std::collections::BTreeMap::new(),
         };

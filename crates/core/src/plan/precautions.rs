@@ -2,7 +2,7 @@
 
 use super::goal::Scope;
 use super::planner::Planner;
-use super::steps::image::care::{Canary, Care, Pull};
+use super::steps::gate::{Canary, PlannedGate, Pull};
 use super::{EndedHold, Plan, PlanKind, Step, StepAction};
 use crate::change::{PROBE_LABEL, Probe};
 use crate::plan::finding::{Code, Finding, Severity};
@@ -47,7 +47,7 @@ impl EndedHold {
 impl Plan {
     /// Describes what is done before the first step, a line each.
     pub(super) fn opening(&self) -> Vec<String> {
-        let pulls = self.image_updates().filter_map(|placed| placed.image.care.pull.as_ref());
+        let pulls = self.image_updates().filter_map(|placed| placed.step.pull());
         let nodes: std::collections::BTreeSet<&NodeId> = pulls.flat_map(|pull| &pull.nodes).collect();
         let mut lines: Vec<String> = self.ends_hold.iter().map(|hold| format!("first {}", hold.describe())).collect();
         if !nodes.is_empty() {
@@ -94,13 +94,17 @@ impl Planner<'_> {
                     refusals.push((step, why));
                 }
             }
-            if let Some(image) = self.steps[at].image_mut() {
+            let step = &mut self.steps[at];
+            if let Some(image) = step.image_mut() {
                 // The engine's rollback would return to the hold, so it is off meanwhile.
                 image.engine_rolls_back &= canary.is_none();
-                *image.care = Care { pull, canary, probe, health_check };
+                image.health_check = health_check;
             }
+            step.add_gates(pull.map(PlannedGate::Pull));
+            step.add_gates(probe.map(PlannedGate::Probe));
+            step.add_gates(canary.map(PlannedGate::Canary));
         }
-        let has_canary = self.steps.iter().filter_map(Step::image).any(|image| image.care.canary.is_some());
+        let has_canary = self.steps.iter().any(|step| step.canary().is_some());
         let (severity, hint) = if has_canary {
             (Severity::Warning, "it is updated without one")
         } else {

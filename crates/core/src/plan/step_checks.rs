@@ -12,7 +12,6 @@ use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, same};
 use crate::swarm::{HealthState, NodeLoads, STACK_IMAGE, Service};
-use crate::text::problem::IN_CONSOLE;
 
 impl Planner<'_> {
     pub(super) fn check_steps(&mut self) {
@@ -93,13 +92,13 @@ impl Planner<'_> {
             found.extend(database_order::check(service, starts_first, self.world));
         }
         // The control plane does not overwrite what it was asked for.
-        if step.via.is_none() {
+        if step.via().is_none() {
             found.extend(planned_update::owner(self.group, service, &target));
         }
         if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
             let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
             let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
-            found.push(finding.hint(format!("`Y`{IN_CONSOLE} copies what to change there")));
+            found.push(finding.hint("`Y` in the console copies what to change there"));
         }
         found
     }

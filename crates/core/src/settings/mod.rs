@@ -21,7 +21,7 @@ pub use self::guards::{ClusterGuard, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
 use crate::change::{ExecutionPolicy, OnFailure};
 use crate::image::ImageRef;
-use crate::swarm::{GroupKey, GroupKind};
+use crate::swarm::GroupKey;
 use crate::text::sanitize::quoted;
 use crate::text::source_text::WARNINGS;
 pub use crate::text::source_text::{ConfigWarning, SourceText};
@@ -305,13 +305,7 @@ impl Settings {
 /// Returns how a change of a group is carried out unless the operator says otherwise; `asks` is set if somebody can answer
 /// questions.
 pub fn default_policy(group: &GroupKey, asks: bool) -> ExecutionPolicy {
-    let on_failure = match group.kind {
-        GroupKind::Database => OnFailure::RollBackUnit,
-        GroupKind::Stack | GroupKind::Service => OnFailure::RollBackAll,
-        // What a drain moved does not come back with the availability: only a person can decide.
-        GroupKind::Nodes => OnFailure::Stop,
-    };
-    ExecutionPolicy { on_failure, step: false, asks }
+    ExecutionPolicy { on_failure: OnFailure::of(group), step: false, asks }
 }
 
 /// Returns the options by which a command line selects a cluster, by its name, and its journal; empty for Docker's default

@@ -20,6 +20,3 @@ impl Problem {
         Self { why: format!("{consequence}: {}", self.why), ..self }
     }
 }
-
-/// Follows a key in a hint that verbs print too. Hints are stored as text, so the console finds it there to leave it out.
-pub const IN_CONSOLE: &str = " in the console";

@@ -13,7 +13,6 @@ use serde::Deserialize;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::{CredentialError, CredentialResult, Redacted, RegistryCredential};
-use pinnace_core::text::problem::IN_CONSOLE;
 use pinnace_core::text::sanitize::clean;
 
 /// The time limit of a credential helper: it may query a keyring, but never a person.
@@ -52,16 +51,17 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
     let name = format!("docker-credential-{helper}");
     let fail = |why: String, hint: String| CredentialError { cause: clean(&format!("{name}: {why}")), hint };
     if !helper.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.')) {
-        let hint = format!("correct `credHelpers` or `credsStore` in Docker's `config.json`, or press `L`{IN_CONSOLE}");
+        let hint =
+            "correct `credHelpers` or `credsStore` in Docker's `config.json`, or press `L` in the console".to_owned();
         return Err(fail("not a valid helper name".to_owned(), hint));
     }
     let unlock = || {
         format!(
-            "unlock it in another terminal: `echo {key} | {name} get >/dev/null`; or press `L`{IN_CONSOLE} to log in"
+            "unlock it in another terminal: `echo {key} | {name} get >/dev/null`; or press `L` in the console to log in"
         )
     };
     let process = start(&name, path).map_err(|error| {
-        let hint = format!("install `{name}`, or remove it from Docker's `config.json`; or press `L`{IN_CONSOLE}");
+        let hint = format!("install `{name}`, or remove it from Docker's `config.json`; or press `L` in the console");
         fail(error.to_string(), hint)
     })?;
     let Ok(done) = tokio::time::timeout(LIMIT, talk(process, key)).await else {

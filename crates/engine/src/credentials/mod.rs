@@ -21,7 +21,6 @@ use tokio::time::Instant;
 
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::LookupError;
-use pinnace_core::text::problem::IN_CONSOLE;
 
 use docker_config::{CredentialLocation, DockerCredentialConfig, host_of, key_of};
 
@@ -219,7 +218,7 @@ impl CredentialStore {
         let stored = self.stored();
         let config = stored.as_ref().as_ref().map_err(|why| CredentialError {
             cause: why.clone(),
-            hint: format!("correct the file, or press `L`{IN_CONSOLE} to log in without it"),
+            hint: "correct the file, or press `L` in the console to log in without it".to_owned(),
         })?;
         let source = config.source_for(host, path);
         let cached = {
@@ -243,7 +242,7 @@ impl CredentialStore {
             let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
             entry.map_err(|why| CredentialError {
                 cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
-                hint: format!("run `docker login {host}` again, or press `L`{IN_CONSOLE}"),
+                hint: format!("run `docker login {host}` again, or press `L` in the console"),
             })
         };
         let Some(name) = &source.helper else { return entry() };

@@ -1,4 +1,4 @@
-//! The events of a change in the program's log: its id, the step, the step and the result.
+//! The events of a change in the program's log: its id, the step, the phase and the result.
 
 use pinnace_core::change::ChangeEventKind;
 use pinnace_core::plan::ChangeRecord;
@@ -14,9 +14,8 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Phase { unit, phase, .. } => {
             tracing::info!("change {change}: {}: {} …", name(unit), phase.label());
         }
-        ChangeEventKind::Tasks { waits, .. } if waits.is_empty() => {}
-        ChangeEventKind::Tasks { unit, waits, .. } => {
-            tracing::debug!("change {change}: {}: waits: {waits}", name(unit));
+        ChangeEventKind::Tasks { unit, wait: Some(wait), .. } => {
+            tracing::debug!("change {change}: {}: waits: {wait}", name(unit));
         }
         ChangeEventKind::Failed { unit, why, hint } => {
             tracing::warn!("change {change}: {}: failed: {why}; hint: {hint}", name(unit));
@@ -28,9 +27,13 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         }
         ChangeEventKind::Trouble { text } if text.is_empty() => tracing::info!("change {change}: the problem is over"),
         ChangeEventKind::Trouble { text } => tracing::warn!("change {change}: {text}"),
-        ChangeEventKind::Asked { question } => tracing::info!("change {change} asks: {}", question.describe(plan)),
+        ChangeEventKind::Asked { question } => tracing::info!("change {change} asks: {}", question.worded(plan).text),
         ChangeEventKind::Hold { unit, state } => tracing::info!("change {change}: {}: hold: {state:?}", name(unit)),
-        ChangeEventKind::Announced { .. } | ChangeEventKind::Compared { .. } => {}
+        ChangeEventKind::Preferred { unit } => tracing::info!("change {change}: {} goes first", name(unit)),
+        ChangeEventKind::Tasks { .. }
+        | ChangeEventKind::Halted { .. }
+        | ChangeEventKind::Announced { .. }
+        | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
         ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.label()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),

@@ -37,6 +37,7 @@ pub enum LeaseLost {
 /// The state that the keeper publishes.
 #[derive(Clone, Debug)]
 pub struct LeaseStatus {
+    pub stored: SlotContent,
     /// The time at which the last successful write was sent, by the boot clock.
     pub sent: Duration,
     /// Set when the keeper has stopped: the lease is lost, or a write was given up.
@@ -66,7 +67,8 @@ impl SlotWriter {
     /// Starts the keeper of a slot that we own. `sent` is the time of its last write, by the boot clock.
     pub fn start(journal: Journal, slot: ChangeSlot, sent: Duration) -> Self {
         let (jobs, inbox) = mpsc::channel(8);
-        let (show, shown) = watch::channel(LeaseStatus { sent, lost: None, hangs_since: None });
+        let (show, shown) =
+            watch::channel(LeaseStatus { stored: slot.labels.clone(), sent, lost: None, hangs_since: None });
         let keeper =
             Self { jobs, clock: journal.clock(), shown, journal: journal.clone(), config: slot.config.clone() };
         tokio::spawn(SlotWriterTask { journal, slot, show }.run(inbox));
@@ -88,6 +90,11 @@ impl SlotWriter {
             self.write(|_| ()).await?;
         }
         self.lost().map_or(Ok(()), Err)
+    }
+
+    /// Returns the labels as the last write left them.
+    pub fn stored(&self) -> SlotContent {
+        self.shown.borrow().stored.clone()
     }
 
     /// Returns the reason why the lease is lost; `None` while it is held.
@@ -160,10 +167,13 @@ impl SlotWriterTask {
                 match self.journal.slot(&self.slot.config).await {
                     Ok(Some(now)) if now.index == self.slot.index => break,
                     Ok(Some(now)) if now.labels.is_stored_as(labels) => {
-                        // The stored version is higher while the slot names a temporary policy.
+                        // The stored version is higher while the slot names a policy that older programs would ignore.
                         self.slot = ChangeSlot { v: self.slot.v, ..now };
                         // It is unknown which attempt succeeded: count from the first one.
-                        self.show.send_modify(|shown| shown.sent = began);
+                        self.show.send_modify(|shown| {
+                            shown.sent = began;
+                            shown.stored.clone_from(&self.slot.labels);
+                        });
                         return Ok(());
                     }
                     Ok(Some(now)) => return Err(LeaseLost::TakenOver(self.rival(&now))),

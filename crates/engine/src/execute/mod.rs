@@ -4,13 +4,16 @@
 mod concurrent_checks;
 mod drivers;
 mod event_log;
+mod gates;
+mod jobs;
 mod lease;
+mod main_loop;
 mod resume;
 mod run;
 mod start;
 
+pub use main_loop::RunOutcome;
 pub use resume::TakeoverRefusal;
-pub use run::{ChangeRun, RunOutcome};
 
 use std::time::Duration;
 
@@ -20,7 +23,7 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::process::Process;
 use pinnace_core::change::admission::Admitted;
-use pinnace_core::change::{ChangeEvent, ExecutionPolicy, SentCommand};
+use pinnace_core::change::{ChangeEvent, ExecutionPolicy, PolicyChoice, SentCommand};
 use pinnace_core::journal::ChangeSlot;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::id::ChangeId;
@@ -37,6 +40,8 @@ pub struct ExecuteOptions {
     /// The image of the job that asks a probe.
     pub probe_image: String,
     pub by: String,
+    /// What of this the operator chose; set by [`Self::with`].
+    pub chosen: PolicyChoice,
 }
 
 impl ExecuteOptions {
@@ -48,7 +53,16 @@ impl ExecuteOptions {
             stuck: settings.stuck(),
             probe_image: settings.probe_image.clone(),
             by: process.operator(),
+            chosen: PolicyChoice::default(),
         }
+    }
+
+    #[must_use]
+    pub fn with(mut self, chosen: PolicyChoice) -> Self {
+        self.mode.on_failure = chosen.on_failure.unwrap_or(self.mode.on_failure);
+        self.settle = chosen.settle_seconds.map_or(self.settle, Duration::from_secs);
+        self.stuck = chosen.stuck_seconds.map_or(self.stuck, Duration::from_secs);
+        Self { chosen, ..self }
     }
 }
 
@@ -166,10 +180,10 @@ pub async fn execute(
 ) -> Result<RunOutcome, StartRefusal> {
     let ExecutionStart { admitted, change, unfinished } = start;
     let (mut run, begun) = if let Some(unfinished) = unfinished {
-        let (order, held) = (unfinished.order, unfinished.slot.held_unit());
+        let order = unfinished.order;
         let mut run = resume::begin(cluster, *unfinished, admitted.reason(), options, control).await?;
         run.is_acknowledged = admitted.takeover().is_some_and(|takeover| takeover.is_acknowledged);
-        let begun = run.resume_with(order, held).await;
+        let begun = run.resume_with(order).await;
         (run, begun)
     } else {
         resume::make_way(&cluster, admitted.plan(), &options, &control).await?;
@@ -177,10 +191,11 @@ pub async fn execute(
         let begun = run.record_is_there().await;
         (run, begun)
     };
-    match begun {
-        Ok(()) => Ok(Box::pin(run.carry_on()).await),
-        Err(lost) => Ok(run.lease_lost(lost)),
-    }
+    let outcome = match begun {
+        Ok(()) => Box::pin(run.carry_on()).await,
+        Err(lost) => Err(lost),
+    };
+    Ok(outcome.unwrap_or_else(|lost| run.lease_lost(lost)))
 }
 
 /// Returns the id of the change that is taken over, or creates one for a new change.

@@ -2,6 +2,7 @@
 
 use super::RunOutcome;
 use super::concurrent_checks::absent_nodes;
+use super::gates::Gates;
 use super::lease::{LeaseLost, SlotWriter};
 use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, still_holds};
@@ -13,7 +14,7 @@ use pinnace_core::change::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, Progress};
 use pinnace_core::change::{ExecutionPolicy, OnFailure};
 use pinnace_core::journal::Direction;
-use pinnace_core::journal::{ChangeSlot, ChangeState, OperatorCommandEntry, TAKEOVER, VERSION};
+use pinnace_core::journal::{ChangeSlot, ChangeState, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::ChangeRecord;
 use pinnace_core::plan::{EndedHold, Plan};
 use pinnace_core::text::sanitize::clean;
@@ -27,7 +28,7 @@ const BEGUN_BY: &str = ", begun by ";
 /// An unfinished change whose owner shows no sign of life, with the order that takes it over.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
-    pub slot: ChangeSlot,
+    slot: ChangeSlot,
     record: ChangeRecord,
     pub order: OperatorCommand,
 }
@@ -65,46 +66,46 @@ pub(super) async fn unfinished(
     Ok(Unfinished { slot, record, order: takeover.order })
 }
 
-fn check_resumable(slot: &ChangeSlot, record: &ChangeRecord) -> Result<(), StartRefusal> {
-    if slot.labels.state.is_terminal() {
-        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
-    }
-    if slot.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
-        return Err(StartRefusal::Newer { change: slot.change.clone() });
-    }
-    if !slot.is_described_by(record) {
-        return Err(StartRefusal::Misplaced { change: slot.change.clone() });
-    }
-    Ok(())
-}
-
 /// Takes a change over: from this write on, the next slot write of the previous owner fails.
 pub(super) async fn begin(
     cluster: Cluster,
     Unfinished { slot, record, order }: Unfinished,
     reason: &str,
-    options: ExecuteOptions,
+    mut options: ExecuteOptions,
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
-    check_resumable(&slot, &record)?;
+    if slot.labels.state.is_terminal() {
+        return Err(StartRefusal::Stale { moved: format!("the change has ended: {}", slot.labels.state.label()) });
+    }
+    let Some(earlier) = slot.resumable_policy(&record) else { return Err(StartRefusal::Newer { change: slot.change }) };
+    if !slot.is_described_by(&record) {
+        return Err(StartRefusal::Misplaced { change: slot.change });
+    }
+    // The policy is that of the way forward: a long time to settle must not hold up a rollback.
+    let mut policy = earlier;
+    if order == OperatorCommand::Continue {
+        policy = options.chosen.or(earlier);
+        options = options.with(policy);
+    }
+    let overriding = (record.policy() != Some(policy)).then_some(policy);
     // To keep the services as they are needs no update.
     if !matches!(order, OperatorCommand::KeepAsIs | OperatorCommand::Detach) {
         may_update(&cluster, &record.plan).await?;
     }
     let nodes = reached_nodes(&cluster).await?;
-    let mine = cluster.docker.process().new_owner();
     let keeper = SlotWriter::start(
         cluster.journal.clone(),
         ChangeSlot { v: record.v, ..slot.clone() },
         cluster.docker.clock().boottime(),
     );
-    let (name, by) = (mine.clone(), taker(&options.by, &slot.labels.by));
+    let owner = cluster.docker.process().new_owner();
+    let by = taker(&options.by, &slot.labels.by);
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
     let (why, home) = (clean(reason), cluster.docker.process().identity());
     let taken = keeper
         .write(move |labels| {
-            labels.owner = name;
+            labels.owner = owner;
             labels.state = ChangeState::Running;
             labels.by = by;
             if !why.is_empty() {
@@ -113,33 +114,32 @@ pub(super) async fn begin(
             }
             labels.home = home;
             labels.add_order(takeover);
+            labels.set_execution(overriding);
         })
         .await;
     taken.map_err(|lost| match lost {
         LeaseLost::TakenOver(why) => StartRefusal::Stale { moved: why },
         LeaseLost::Stuck(why) => StartRefusal::Unknown { why },
     })?;
-    let progress = Progress::of_slot(&slot, record.plan.steps.len());
+    let mut progress = Progress::of_slot(&slot, record.plan.steps.len());
+    progress.halt = slot.labels.halt(&record.plan);
+    progress.answered = slot.labels.answered();
+    progress.answered.extend(absent_nodes(&record.plan, &nodes));
     let begun = ChangeEventKind::Begun {
         seq: slot.seq,
         by: options.by.clone(),
         units: progress.letters(),
         post: slot.labels.post.map(|post| post.to_string()),
     };
-    let mut run = ChangeRun::new(cluster, record, options, keeper, mine, control, progress);
+    let mut run = ChangeRun::new(cluster, record, options, keeper, control, progress);
     run.doubt = slot.labels.post;
     run.policies = slot.labels.policies();
-    run.job = slot.labels.job();
-    // If the change stopped for something, its slot names it, and the order to continue is the answer.
-    run.answered = absent_nodes(&run.record.plan, &nodes);
-    run.answered.push(slot.labels.sum.clone());
     run.emit(begun);
     if let Some(post) = slot.labels.post {
         run.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
     }
-    if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) =
-        run.clear_helpers(slot.labels.has_switchover()).await
-    {
+    run.remove_jobs().await;
+    if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) = Gates::take_over(&mut run, &slot).await {
         return Err(StartRefusal::Unknown { why });
     }
     Ok(run)
@@ -193,21 +193,16 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
         ChangeChannels { orders, events },
     )
     .await?;
-    let taken_back = async {
-        run.find_hold(unit).await?;
-        if run.progress.order.is_none() {
-            run.emit(ChangeEventKind::Withdrawn);
-            run.progress.ordered_back = true;
-            run.take_step(unit, Direction::Back).await?;
+    if run.progress.order.is_none() {
+        run.emit(ChangeEventKind::Withdrawn);
+        run.progress.ordered_back = true;
+        if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) = run.take_step(unit, Direction::Back).await {
+            return Err(stale(&format!("did not end: {why}")));
         }
-        Ok::<(), LeaseLost>(())
-    };
-    taken_back
-        .await
-        .map_err(|(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why))| stale(&format!("did not end: {why}")))?;
+    }
     run.obey(OperatorCommand::KeepAsIs.into());
     match Box::pin(run.carry_on()).await {
-        RunOutcome::Ended(_) => Ok(()),
+        Ok(RunOutcome::Ended(_)) => Ok(()),
         _ => Err(stale("did not end: `pinnace resume` says why")),
     }
 }
@@ -221,10 +216,7 @@ fn taker(by: &str, before: &str) -> String {
 
 impl ChangeRun {
     /// Begins to carry out the order with which a change was taken over.
-    pub(super) async fn resume_with(&mut self, order: OperatorCommand, held: Option<usize>) -> Result<(), LeaseLost> {
-        if let Some(unit) = held {
-            self.find_hold(unit).await?;
-        }
+    pub(super) async fn resume_with(&mut self, order: OperatorCommand) -> Result<(), LeaseLost> {
         if self.progress.order.is_some() && order != OperatorCommand::RollBack {
             return Ok(());
         }

@@ -1,5 +1,7 @@
-//! The main loop of a change: decide the next step, make it, apply its events.
+//! A running change, and what the loop, the drivers and the gates do with it: take orders, report events and write the slot.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
@@ -8,39 +10,50 @@ use super::event_log::log_event;
 use super::lease::{LeaseLost, SlotWriter};
 use super::{ChangeChannels, ExecuteOptions};
 use crate::cluster::Cluster;
+use crate::docker::DockerError;
 use crate::journal::LocalLogError;
 use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, Decision, OperatorCommand, Progress, Question, SentCommand, WAITS, next,
+    ChangeEvent, ChangeEventKind, Concern, OpenQuestion, OperatorCommand, Progress, Question, SentCommand, TaskLine,
+    Wait,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
-use pinnace_core::journal::{ChangeState, Direction, OperatorCommandEntry, StepState, TemporaryPolicy, UpdateIntent};
-use pinnace_core::plan::{ChangeRecord, Inverse, Step};
+use pinnace_core::journal::{Direction, OperatorCommandEntry, StepState, TemporaryPolicy, UpdateIntent};
+use pinnace_core::plan::{ChangeRecord, GateWait, Step};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 
-/// The time limit for pruning the journal after a change; the next change prunes the rest.
-const PRUNING: Duration = Duration::from_secs(10);
+/// The interval between two attempts of a read, and the most that may fail.
+const RETRY: Duration = Duration::from_millis(500);
+const FAULTS: u32 = 240;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum RunOutcome {
-    /// The change has ended in this terminal state.
-    Ended(ChangeState),
-    /// The change was detached before its end; any operator can take it over.
-    Detached,
-    /// Another owner has the change, or its slot was removed; the text says which.
-    Lost(String),
-    /// The swarm accepts no writes, so the change stays unfinished; the text is the last error.
-    Unfinished(String),
+/// A step of the running change, and the direction in which it is taken.
+#[derive(Clone, Copy)]
+pub(crate) struct Turn<'a> {
+    /// The step's index in the plan.
+    pub at: usize,
+    pub step: &'a Step,
+    pub direction: Direction,
 }
 
-#[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
-pub struct ChangeRun {
+impl<'a> Turn<'a> {
+    pub(super) fn forward(at: usize, step: &'a Step) -> Self {
+        Self { at, step, direction: Direction::Forward }
+    }
+}
+
+/// What the operator is told only once.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Told {
+    SlowWrites,
+    NoLocalLog,
+    OtherEdits { step: usize },
+}
+
+pub(crate) struct ChangeRun {
     pub(super) cluster: Cluster,
-    pub(super) record: ChangeRecord,
+    pub(super) record: Arc<ChangeRecord>,
     pub(super) options: ExecuteOptions,
     pub(super) keeper: SlotWriter,
-    /// Our random owner name in the slot.
-    owner: String,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
     pub(super) doubt: Option<UpdateIntent>,
@@ -50,25 +63,13 @@ pub struct ChangeRun {
     pub(super) is_acknowledged: bool,
     /// Set once an operator has ordered to keep everything as it is.
     pub(super) is_kept_by_order: bool,
-    /// The summary line for the slot.
-    pub(super) sum: String,
-    /// What the operator was asked about and continued with, as texts.
-    pub(super) answered: Vec<String>,
-    /// The step to take before the one that is next in the plan, because roles have moved.
-    pub(super) instead: Option<usize>,
-    /// The job that the slot names.
-    pub(super) job: Option<String>,
-    /// Set once the nodes have the images that are pulled first.
-    pub(super) has_pulled: bool,
-    /// The trouble reported about hanging slot writes, while it lasts.
-    slow: Option<String>,
-    log_failed: bool,
+    pub(super) told: BTreeSet<Told>,
     /// Set once nobody will answer a question any more.
     pub(super) is_unattended: bool,
     /// The orders that the slot does not name yet.
     pressed: Vec<OperatorCommandEntry>,
     events: mpsc::UnboundedSender<ChangeEvent>,
-    log: Vec<ChangeEvent>,
+    pub(super) log: Vec<ChangeEvent>,
 }
 
 impl ChangeRun {
@@ -77,30 +78,21 @@ impl ChangeRun {
         record: ChangeRecord,
         options: ExecuteOptions,
         keeper: SlotWriter,
-        owner: String,
         ChangeChannels { orders, events }: ChangeChannels,
         progress: Progress,
     ) -> Self {
-        let sum = clean(&record.plan.summary());
         Self {
             cluster,
-            record,
+            record: Arc::new(record),
             options,
             keeper,
-            owner,
             orders,
             progress,
             doubt: None,
             policies: Vec::new(),
             is_acknowledged: false,
             is_kept_by_order: false,
-            sum,
-            answered: Vec::new(),
-            instead: None,
-            job: None,
-            has_pulled: false,
-            slow: None,
-            log_failed: false,
+            told: BTreeSet::new(),
             is_unattended: false,
             pressed: Vec::new(),
             events,
@@ -118,114 +110,36 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Ordered { order });
     }
 
-    /// Applies an event to the progress and sends it; the log keeps all events but observations and announcements.
+    /// Applies an event to the progress, and sends it.
     pub(super) fn emit(&mut self, kind: ChangeEventKind) {
         let event = ChangeEvent { index: self.log.len() as u64, at: self.cluster.docker.clock().now(), kind };
         self.progress.apply(&event);
         log_event(&self.record, &event.kind);
-        if !matches!(
-            event.kind,
-            ChangeEventKind::Announced { .. }
-                | ChangeEventKind::Tasks { .. }
-                | ChangeEventKind::Logged { .. }
-                | ChangeEventKind::Compared { .. }
-        ) {
+        if event.kind.is_kept() {
             self.log.push(event.clone());
         }
         let _ = self.events.send(event);
     }
 
-    /// Waits until the record can be read, and writes it again if it is missing.
-    ///
-    /// Without its record nobody could take the change over, so the first step has to wait for it.
-    pub(super) async fn record_is_there(&mut self) -> Result<(), LeaseLost> {
-        loop {
-            match self.cluster.journal.record(&self.record.change).await {
-                Ok(Some(_)) => return Ok(()),
-                Ok(None) => drop(self.cluster.journal.put_record(&self.record).await),
-                Err(_) => {}
-            }
-            tokio::time::sleep(Duration::from_millis(300)).await;
-            self.report_slow_slot().await?;
-        }
-    }
-
-    /// Runs until the end, a detachment or the loss of the lease.
-    pub(super) async fn carry_on(mut self) -> RunOutcome {
-        loop {
-            self.take_orders();
-            let step = next(&self.record.plan, &self.progress, self.options.mode);
-            let done = match step {
-                // The result of a POST in doubt decides the outcome.
-                Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => {
-                    self.settle_doubt().await.map(drop)
-                }
-                Decision::End(_) | Decision::EndKeeping(_) if !self.policies.is_empty() => {
-                    self.restore_or_detach().await
-                }
-                Decision::Forward(unit) => self.take_step(unit, Direction::Forward).await,
-                Decision::RollBack(unit) => self.take_step(unit, Direction::Back).await,
-                Decision::Ask(question) => self.ask(question).await,
-                Decision::End(state) => match self.end(state, &[]).await {
-                    Ok(()) => return RunOutcome::Ended(state),
-                    Err(lost) => Err(lost),
-                },
-                Decision::EndKeeping(kept) => match self.end(ChangeState::Partial, &kept).await {
-                    Ok(()) => return RunOutcome::Ended(ChangeState::Partial),
-                    Err(lost) => Err(lost),
-                },
-                Decision::Detach => return self.detach().await,
-            };
-            if let Err(lost) = done {
-                return self.lease_lost(lost);
-            }
-        }
-    }
-
-    /// Restores the update policies; if that would do harm, the change is left for an operator to decide.
-    async fn restore_or_detach(&mut self) -> Result<(), LeaseLost> {
-        if let Some(text) = self.restore_all_policies().await? {
-            self.sum = clean(&format!("{WAITS}{text}"));
-            self.trouble(&text);
-            self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
-        } else {
-            // Nothing restores one that is of no step.
-            self.policies.clear();
-        }
-        Ok(())
-    }
-
-    /// Asks a question; the slot shows it too, for consoles elsewhere.
-    async fn ask(&mut self, question: Question) -> Result<(), LeaseLost> {
-        self.emit(ChangeEventKind::Asked { question });
-        self.write_question().await?;
-        self.wait_for_an_order().await
-    }
-
-    /// Updates the slot's summary: the open question, or else the plan. Writes only if it has changed.
+    /// Writes the slot if it does not show the open question, or shows one that is answered.
     pub(super) async fn write_question(&mut self) -> Result<(), LeaseLost> {
-        let plan = &self.record.plan;
-        let asked = self.progress.asking.as_ref().map(|question| match question {
-            Question::Stopped if !self.progress.trouble.is_empty() => format!("{WAITS}{}", self.progress.trouble),
-            question => question.describe(plan),
-        });
-        let sum = clean(&asked.unwrap_or_else(|| plan.summary()));
-        if std::mem::replace(&mut self.sum, sum.clone()) == sum { Ok(()) } else { self.write(|_| ()).await }
+        if self.keeper.stored().question() == self.progress.open_question(&self.record.plan) {
+            return Ok(());
+        }
+        self.write(|_| ()).await
     }
 
-    pub(super) fn lease_lost(&mut self, lost: LeaseLost) -> RunOutcome {
-        match lost {
-            LeaseLost::TakenOver(why) => {
-                self.emit(ChangeEventKind::Lost { why: why.clone() });
-                RunOutcome::Lost(why)
-            }
-            LeaseLost::Stuck(why) => {
-                self.emit(ChangeEventKind::Trouble {
-                    text: format!("no write was answered ({why}); the change stays unfinished"),
-                });
-                RunOutcome::Unfinished(why)
-            }
-        }
+    /// Stops the change before a step; the order to continue is the answer.
+    pub(super) fn stop_for(&mut self, at: usize, concern: Option<Concern>, text: String) {
+        let open = OpenQuestion::new(Question::Stopped, concern, &text);
+        self.note(at, text);
+        self.halt(open, OperatorCommand::Stop);
+    }
+
+    pub(super) fn halt(&mut self, open: OpenQuestion, order: OperatorCommand) {
+        self.trouble(&open.text);
+        self.emit(ChangeEventKind::Halted { open });
+        self.emit(ChangeEventKind::Ordered { order });
     }
 
     /// Applies the orders received so far.
@@ -235,21 +149,41 @@ impl ChangeRun {
         }
     }
 
-    /// Waits for an order while the keeper sends heartbeats. If the console is gone and cannot answer, the change is
-    /// detached.
-    async fn wait_for_an_order(&mut self) -> Result<(), LeaseLost> {
-        while !self.is_unattended {
-            match tokio::time::timeout(Duration::from_secs(1), self.orders.recv()).await {
-                Ok(Some(order)) => {
-                    self.obey(order);
-                    return Ok(());
+    /// Pauses; returns whether an order or a rollback has ended the wait of a step that has not begun.
+    pub(super) async fn is_called_off_after(
+        &mut self,
+        pause: Duration,
+        direction: Direction,
+    ) -> Result<bool, LeaseLost> {
+        tokio::time::sleep(pause).await;
+        self.report_slow_slot().await?;
+        self.write_question().await?;
+        self.take_orders();
+        Ok(match direction {
+            Direction::Forward => self.progress.order.is_some() || self.progress.going_back,
+            Direction::Back => matches!(self.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs)),
+        })
+    }
+
+    /// Repeats a read without which the change cannot go on.
+    pub(super) async fn insist<T, F: Future<Output = Result<T, DockerError>>>(
+        &mut self,
+        read: impl Fn() -> F,
+    ) -> Result<T, LeaseLost> {
+        let mut faults = 0;
+        loop {
+            match read().await {
+                Ok(read) => {
+                    self.trouble("");
+                    return Ok(read);
                 }
-                Ok(None) => break,
-                Err(_) => self.report_slow_slot().await?,
+                Err(fault) if faults == FAULTS => return Err(LeaseLost::Stuck(fault.to_string())),
+                Err(fault) => self.report_fault(&fault),
             }
+            faults += 1;
+            self.report_slow_slot().await?;
+            tokio::time::sleep(RETRY).await;
         }
-        self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
-        Ok(())
     }
 
     /// Finds out whether a manager that has not answered a write still answers reads, and describes that.
@@ -265,29 +199,52 @@ impl ChangeRun {
         if let Some(lost) = self.keeper.lost() {
             return Err(lost);
         }
-        let told = self.slow.is_some();
-        if self.keeper.is_slow() && !told {
-            let why = self.why_writes_hang().await;
-            self.emit(ChangeEventKind::Trouble { text: why.clone() });
-            self.slow = Some(why);
-        } else if told && !self.keeper.is_slow() {
-            let told = self.slow.take();
-            if told.is_some_and(|told| told == self.progress.trouble) {
-                self.emit(ChangeEventKind::Trouble { text: String::new() });
+        if !self.keeper.is_slow() {
+            if self.told.remove(&Told::SlowWrites) {
+                self.trouble(&self.progress.halt.clone().map(|open| open.text).unwrap_or_default());
             }
+        } else if self.told.insert(Told::SlowWrites) {
+            let why = self.why_writes_hang().await;
+            self.trouble(&why);
         }
         Ok(())
     }
 
     /// Reports a trouble if it is new; an empty text reports its end.
     pub(super) fn trouble(&mut self, text: &str) {
-        // Calls name a service by its id, which nobody knows.
-        let named = self.record.plan.steps.iter().filter_map(|step| Some((step.target().id()?, &step.name)));
-        let text =
-            named.filter(|(id, _)| !id.is_empty()).fold(text.to_owned(), |text, (id, name)| text.replace(id, name));
         if self.progress.trouble != text {
-            self.emit(ChangeEventKind::Trouble { text });
+            self.emit(ChangeEventKind::Trouble { text: text.to_owned() });
         }
+    }
+
+    /// Reports a failed call. Its path and the engine's answer name a service by its id, which nobody knows.
+    pub(super) fn report_fault(&mut self, fault: &DockerError) {
+        let mut text = fault.to_string();
+        for step in &self.record.plan.steps {
+            if let Some(id) = step.target().id().filter(|id| !id.is_empty()) {
+                text = text.replace(id, &step.name);
+            }
+        }
+        self.trouble(&text);
+    }
+
+    /// Reports what a gate waits for before a step, if that is new.
+    pub(super) fn show_wait(&mut self, unit: usize, wait: Option<GateWait>, tasks: Vec<TaskLine>) {
+        let wait = wait.map(Wait::Gate);
+        if self.progress.steps[unit].wait != wait {
+            self.emit(ChangeEventKind::Tasks { unit, tasks, update: String::new(), wait });
+        }
+    }
+
+    /// Returns the time by the boot clock.
+    pub(super) fn now(&self) -> Duration {
+        self.cluster.docker.clock().boottime()
+    }
+
+    /// Returns the steps that are taken and have such a state, with their indexes.
+    pub(super) fn steps_in(&self, is_meant: fn(StepState) -> bool) -> Vec<(usize, Step)> {
+        let steps = self.record.plan.active().filter(|(at, _)| is_meant(self.state_of(*at)));
+        steps.map(|(at, step)| (at, step.clone())).collect()
     }
 
     pub(super) fn state_of(&self, at: usize) -> StepState {
@@ -298,7 +255,6 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Noted { unit, text });
     }
 
-    /// Reports why a step failed.
     pub(super) fn fail(&mut self, at: usize, Problem { why, hint }: Problem) {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
@@ -328,9 +284,12 @@ impl ChangeRun {
     /// Sets the state of steps that share their fate, in one write.
     pub(super) async fn mark_all(&mut self, units: &[usize], state: StepState) -> Result<(), LeaseLost> {
         let marked = units.to_vec();
-        let is_marked = move |(at, _): &(usize, &mut StepState)| marked.contains(at);
         self.write(move |labels| {
-            labels.units.iter_mut().enumerate().filter(is_marked).for_each(|(_, letter)| *letter = state);
+            for at in marked {
+                if let Some(letter) = labels.units.get_mut(at) {
+                    *letter = state;
+                }
+            }
         })
         .await?;
         for unit in units.iter().copied() {
@@ -345,10 +304,15 @@ impl ChangeRun {
         &mut self,
         edit: impl FnOnce(&mut pinnace_core::journal::SlotContent) + Send + 'static,
     ) -> Result<(), LeaseLost> {
-        let (keeper, sum, pressed) = (self.keeper.clone(), self.sum.clone(), std::mem::take(&mut self.pressed));
+        let keeper = self.keeper.clone();
+        let question = self.progress.open_question(&self.record.plan);
+        let summary = clean(&self.record.plan.summary());
+        let answered = self.progress.answered.clone();
+        let pressed = std::mem::take(&mut self.pressed);
         let policies = self.policies.clone();
         let writing = keeper.write(move |labels| {
-            labels.sum = sum;
+            labels.set_question(question, summary);
+            labels.set_answered(&answered);
             labels.set_policies(&policies);
             for order in pressed {
                 labels.add_order(order);
@@ -370,7 +334,7 @@ impl ChangeRun {
     }
 
     /// Adds an entry to the local log; after the claim a failure is only reported.
-    async fn log_locally(&mut self, kind: LoggedEventKind) {
+    pub(super) async fn log_locally(&mut self, kind: LoggedEventKind) {
         if let Err(error) = append_to_local_log(&self.cluster, &self.record, kind).await {
             self.warn_of_disk(&error.to_string());
         }
@@ -379,62 +343,9 @@ impl ChangeRun {
     /// Reports once that the local log cannot be written; the change continues without it.
     pub(super) fn warn_of_disk(&mut self, why: &str) {
         tracing::warn!(why, "the journal on disk could not be written");
-        if !std::mem::replace(&mut self.log_failed, true) {
+        if self.told.insert(Told::NoLocalLog) {
             let text = format!("the change continues, but this machine cannot write its local log: {}", clean(why));
             self.emit(ChangeEventKind::Trouble { text });
-        }
-    }
-
-    /// Ends the change. One slot write stores the outcome and releases the lease; local log, event log and pruning
-    /// are best effort. `kept` are the steps that an automatic rollback left as they are.
-    async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<(), LeaseLost> {
-        self.clear_helpers(false).await?;
-        let mut plan = self.record.plan.clone();
-        if state == ChangeState::Partial {
-            // The others are as they were before the change.
-            let mut at = 0..;
-            plan.steps.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
-        }
-        let mut sum = format!("{}: {}", state.label(), plan.summary());
-        for unit in kept {
-            let Some(Inverse::OnOrder(why)) = self.record.plan.steps.get(*unit).map(Step::inverse) else { continue };
-            let why = format!("not rolled back, because {why}");
-            if !sum.contains(&why) {
-                sum = format!("{sum}; {why}");
-            }
-            self.note(*unit, why);
-        }
-        let text = sum.clone();
-        self.write(move |labels| {
-            labels.state = state;
-            labels.post = None;
-            labels.sum = sum;
-        })
-        .await?;
-        self.emit(ChangeEventKind::Ended { state, text });
-        self.log_locally(LoggedEventKind::End { state }).await;
-        let _ = self.cluster.journal.put_log(&self.record.change, &self.owner, &self.log).await;
-        let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;
-        Ok(())
-    }
-
-    async fn detach(mut self) -> RunOutcome {
-        if let Err(lost) = self.settle_doubt().await {
-            return self.lease_lost(lost);
-        }
-        let written = self
-            .write(|labels| {
-                labels.state = ChangeState::Detached;
-                labels.owner = String::new();
-                labels.home = String::new();
-            })
-            .await;
-        match written {
-            Ok(()) => {
-                let _ = self.cluster.journal.put_log(&self.record.change, &self.owner, &self.log).await;
-                RunOutcome::Detached
-            }
-            Err(lost) => self.lease_lost(lost),
         }
     }
 }

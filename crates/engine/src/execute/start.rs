@@ -42,10 +42,10 @@ pub(super) async fn begin(
     newest_is_parent(&cluster, &plan).await?;
     still_holds(&cluster, &plan).await?;
     if let Some(found) = concurrent_changes(&cluster, &plan).await.map_err(StartRefusal::Fault)?.first() {
-        return Err(StartRefusal::Stale { moved: found.describe() });
+        return Err(StartRefusal::Stale { moved: found.text.clone() });
     }
     may_update(&cluster, &plan).await?;
-    let record = ChangeRecord { v: plan.v, change: change.clone(), plan, extra: serde_json::Map::new() };
+    let record = ChangeRecord::new(change, plan, options.chosen);
     let size = record.size();
     if size > RECORD_LIMIT {
         return Err(StartRefusal::NotJournaled {
@@ -74,10 +74,9 @@ pub(super) async fn begin(
         units: vec![StepState::Untouched; units],
         post: None,
     };
-    let owner = slot.labels.owner.clone();
     let keeper = SlotWriter::start(cluster.journal.clone(), slot, sent);
-    let mut run = ChangeRun::new(cluster, record, options, keeper, owner, control, Progress::new(units));
-    run.answered = absent_nodes(&run.record.plan, &nodes);
+    let mut run = ChangeRun::new(cluster, record, options, keeper, control, Progress::new(units));
+    run.progress.answered.extend(absent_nodes(&run.record.plan, &nodes));
     run.emit(begun);
     if let Err(refusal) = noted {
         run.warn_of_disk(&refusal.to_string());
@@ -123,7 +122,7 @@ async fn claim(
     let plan = &record.plan;
     cluster.journal.put_record(record).await.map_err(StartRefusal::JournalRefused)?;
     not_in_the_swarm(cluster, plan).await?;
-    let labels = SlotContent {
+    let mut labels = SlotContent {
         group: plan.group.to_string(),
         owner: cluster.docker.process().new_owner(),
         beat: 0,
@@ -133,10 +132,11 @@ async fn claim(
         by: clean(by),
         why: clean(&plan.reason(reason)),
         at: Some(cluster.docker.clock().now()),
-        sum: clean(&plan.summary()),
+        summary: clean(&plan.summary()),
         home: cluster.docker.process().identity(),
         extra: std::collections::BTreeMap::new(),
     };
+    labels.set_kind(plan);
     let began = cluster.docker.clock().boottime();
     loop {
         match cluster.journal.claim(&plan.group, plan.parent + 1, &record.change, &labels, record.v).await {

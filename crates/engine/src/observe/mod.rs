@@ -210,7 +210,7 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
         owner: clean(&labels.owner),
         by: clean(&labels.by),
         why: clean(&labels.why),
-        sum: clean(&labels.sum),
+        summary: clean(&labels.summary),
         home: clean(&labels.home),
         extra: labels.extra.into_iter().map(clean_all).collect(),
         ..labels
@@ -379,7 +379,7 @@ mod tests {
             by: "op\u{1b}[31m".into(),
             why: String::new(),
             at: None,
-            sum: String::new(),
+            summary: String::new(),
             home: String::new(),
             extra: BTreeMap::new(),
         };

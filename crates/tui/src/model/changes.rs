@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use pinnace_core::change::ChangeAdvance;
-use pinnace_core::change::{ChangeEvent, Progress, WAITS};
+use pinnace_core::change::{ChangeEvent, Progress};
 use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
 use pinnace_core::plan::{Plan, Step};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
@@ -213,8 +213,8 @@ pub fn describe(entry: &ChangeEntry) -> String {
         OwnerState::Released => format!("change {id} is unfinished"),
         OwnerState::Overdue | OwnerState::Unresponsive => format!("unfinished, owner {by} unresponsive"),
         OwnerState::Owned => {
-            if let Some(question) = labels.sum.strip_prefix(WAITS) {
-                return format!("change by {by} waits for an answer: {}", clean(question));
+            if let Some(question) = labels.question() {
+                return format!("change by {by} waits for an answer: {}", clean(&question.text));
             }
             let done = labels.units.iter().filter(|step| **step == StepState::Done).count();
             let all = entry.units();
@@ -226,14 +226,14 @@ pub fn describe(entry: &ChangeEntry) -> String {
 /// Returns whether another console carries a change out, as far as its signs of life show, and waits for nobody.
 pub(crate) fn runs_elsewhere(entry: &ChangeEntry) -> bool {
     let labels = &entry.slot.labels;
-    labels.state == ChangeState::Running && entry.missing_owner().is_none() && !labels.sum.starts_with(WAITS)
+    labels.state == ChangeState::Running && entry.missing_owner().is_none() && labels.question().is_none()
 }
 
 /// Describes who holds an unfinished change, in a sentence that ends with `begun` (its start time in words, may
 /// be empty). The second sentence, if any, is its open question or advice on taking it over.
 pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String>) {
     let by = clean(&entry.slot.labels.by);
-    let question = entry.slot.labels.sum.strip_prefix(WAITS).map(clean);
+    let question = entry.slot.labels.question().map(|open| clean(&open.text));
     match entry.owner {
         _ if entry.slot.held_unit().is_some() => (format!("Held by {by}{begun}."), Some("Its first tasks are new, and the others wait. Any operator may decide:".to_owned())),
         OwnerState::Released => {

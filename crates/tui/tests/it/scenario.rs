@@ -8,7 +8,7 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use pinnace_tui::screens::fleet::rows::FleetRowId;
 use std::sync::Arc;
 
-use pinnace_core::change::{ChangeEvent, ChangeEventKind, Question, StepPhase, TaskLine};
+use pinnace_core::change::{ChangeEvent, ChangeEventKind, NextTask, Question, StepPhase, TaskLine, Wait};
 use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, ImageConfig, ImageInfo, LookupError, ResolvedImage,
 };
@@ -223,7 +223,10 @@ pub fn scaling(width: u16, height: u16) -> State {
     let why = "no suitable node (insufficient resources on 4 nodes; 2 nodes not available for new tasks)";
     let mut tasks = vec![task(6, "running", "mgr-2", "", true), task(7, "pending", "", why, true)];
     tasks.extend((1..=5).map(|slot| task(slot, "running", "mgr-1", "", false)));
-    event(&mut state, ChangeEventKind::Tasks { unit: 0, tasks, update: String::new(), waits: why.into() });
+    event(
+        &mut state,
+        ChangeEventKind::Tasks { unit: 0, tasks, update: String::new(), wait: Some(Wait::Scheduler(why.into())) },
+    );
     pass(&mut state, 24_000);
     state
 }
@@ -304,8 +307,9 @@ fn draining(width: u16, height: u16) -> State {
         fresh,
     };
     let tasks = vec![task("svc00_api", "running", "wrk-1", false), task("svc00_web", "preparing", "mgr-2", true)];
-    let waits = "1 task still stops on it: svc00_api, within 10s".to_owned();
-    event(&mut state, ChangeEventKind::Tasks { unit: 0, tasks, update: String::new(), waits });
+    let grace = Some(std::time::Duration::from_secs(10));
+    let wait = Some(Wait::Leaving { tasks: 1, services: vec!["svc00_api".into()], grace });
+    event(&mut state, ChangeEventKind::Tasks { unit: 0, tasks, update: String::new(), wait });
     pass(&mut state, 7_000);
     state
 }
@@ -376,9 +380,9 @@ pub fn at_work(state: &mut State, unit: usize) {
         fresh,
     };
     let tasks = vec![task(1, "starting", true), task(1, "shutdown", false)];
-    let waits =
-        "0 of 1 new tasks run; the next is starting on mgr-2; its health check, if any, has not passed yet".into();
-    event(state, ChangeEventKind::Tasks { unit, tasks, update: "updating: update in progress".into(), waits });
+    let next = Some(NextTask::In { state: pinnace_core::swarm::TaskState::Starting, host: "mgr-2".into() });
+    let wait = Some(Wait::Tasks { up: 0, wanted: 1, next });
+    event(state, ChangeEventKind::Tasks { unit, tasks, update: "updating: update in progress".into(), wait });
     pass(state, 24_000);
 }
 
@@ -420,7 +424,10 @@ pub fn stuck(width: u16, height: u16) -> State {
         fresh: true,
     };
     let update = "updating: update in progress".into();
-    event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks: vec![task], update, waits: error.into() });
+    event(
+        &mut state,
+        ChangeEventKind::Tasks { unit: 1, tasks: vec![task], update, wait: Some(Wait::Scheduler(error.into())) },
+    );
     event(&mut state, ChangeEventKind::Asked { question: Question::Stuck { unit: 1 } });
     state
 }

@@ -13,3 +13,4 @@ mod one_shots;
 mod outages;
 mod rollback_candidates;
 mod scale;
+mod takeovers;

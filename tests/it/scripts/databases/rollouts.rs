@@ -355,3 +355,28 @@ async fn a_slow_start_fails_an_update_but_no_way_back() {
     swarm.at("node-1").run(&[&["rollback", "db"][..], &options].concat()).await.exit(0);
     assert_eq!((tags(&swarm), harm(&swarm)), (vec!["slow".to_owned(); 3], (3, 0)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn each_order_to_continue_takes_one_member_however_long_the_reason_is() {
+    for (length, is_of_earlier_release) in [(1, false), (100, false), (1, true), (100, true)] {
+        let swarm = stack(Reach::Exec).led_by(3);
+        let denial: &'static str = json!({ "message": "denied by policy; ".repeat(length) }).to_string().leak();
+        let operator = swarm.filtered("node-1", move |call| {
+            (call.path.contains("/exec") || call.path.contains("/services/create")).then_some((403, denial))
+        });
+        pin(&operator, "apply", "2", &["--ack", "--settle", "0"]).await.exit(5);
+        let journal = &operator.given.cluster.journal;
+        let done = updated(&operator).len();
+        for members in done + 1..=3 {
+            let mut slot = journal.slots().await.unwrap().remove(0);
+            says(&operator.run(&["resume", &slot.change]).await.exit(3), "may stop");
+            if is_of_earlier_release {
+                slot.labels.extra.remove("pinnace.question").unwrap();
+                journal.swap(&slot, &slot.labels).await.unwrap();
+            }
+            operator.run(&["resume", &slot.change, "--continue"]).await.exit(if members == 3 { 0 } else { 5 });
+            assert_eq!(updated(&operator).len(), members);
+        }
+        assert!(done < 3 && tags(&swarm) == ["2"; 3]);
+    }
+}

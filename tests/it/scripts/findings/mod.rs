@@ -211,9 +211,8 @@ async fn holds(case: &'static Case) {
     let found = found.unwrap_or_else(|| panic!("{} {}: {codes:?}", case.weight, case.code));
     let text = |key: &str| found[key].as_str().unwrap().to_owned();
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
-    // The console leaves out that its keys are meant in the console.
-    let hint = text("hint").replace(" in the console", "");
-    let message = text("message").replace(" in the console", "");
+    let hint = text("hint");
+    let message = text("message");
     let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
     let mut desk = set.open(case).await;
     desk.wait(&format!("{message}; {hint}, whole"), 60, whole).await;

@@ -70,13 +70,13 @@ fn forged(group: &GroupKey, first: &str) -> Vec<Forged> {
         ),
         entry(
             slot("2"),
-            labels(group, "x", &[("pinnace.v", "4"), ("pinnace.state", "running")]),
+            labels(group, "x", &[("pinnace.v", "99"), ("pinnace.state", "running")]),
             data("x"),
             Next::Refused("is not finished"),
             "keep",
         ),
         entry("pinnace.r.x".into(), json!({ "pinnace.seen": group.hash() }), "[".repeat(500), Next::GoesOn, "remove"),
-        entry("pinnace.r.x".into(), json!({}), r#"{"v":4}"#.into(), Next::GoesOn, "keep"),
+        entry("pinnace.r.x".into(), json!({}), r#"{"v":99}"#.into(), Next::GoesOn, "keep"),
         entry(
             "pinnace.r.x".into(),
             json!({ "pinnace.seen": group.hash() }),

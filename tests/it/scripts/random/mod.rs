@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 
 use pinnace_core::change::admission::Request;
-use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered, Progress};
+use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand as Ordered, PolicyChoice, Progress};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, execute};
 use tokio::sync::mpsc;
 
@@ -144,6 +144,7 @@ impl Someone {
             return "cannot read".into();
         };
         let options = ExecuteOptions {
+            chosen: PolicyChoice::default(),
             probe_image: String::new(),
             mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },
             settle: Duration::ZERO,

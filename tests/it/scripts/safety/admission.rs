@@ -1,7 +1,7 @@
 //! One table of what is admitted and what is refused. Each row runs through a verb and through the keys of a console.
 
 use pinnace_core::change::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
-use pinnace_core::change::{ExecutionPolicy, OnFailure};
+use pinnace_core::change::{ExecutionPolicy, OnFailure, PolicyChoice};
 use pinnace_core::plan::{Plan, PlanDraft};
 use pinnace_core::settings::{Settings, WriteProtection};
 use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, StartRefusal, execute};
@@ -215,6 +215,7 @@ pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOu
         ExecutionStart::prepare(cluster, admitted, cluster.docker.process().new_change(), |_| false).await.unwrap();
     let mode = ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false };
     let options = ExecuteOptions {
+        chosen: PolicyChoice::default(),
         probe_image: String::new(),
         mode,
         settle: Duration::ZERO,

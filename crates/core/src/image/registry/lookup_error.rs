@@ -4,8 +4,6 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-use crate::text::problem::IN_CONSOLE;
-
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "why", content = "text")]
 pub enum LookupError {
@@ -172,11 +170,11 @@ impl LookupError {
             Self::NotFound => format!("check the spelling, and that {host} got the build and still keeps it"),
             // Docker Hub and Quay answer so for a repository that does not exist, too.
             Self::Denied => format!(
-                "a misspelled repository, missing rights or an expired token: run `docker login {host}` again, or press `L`{IN_CONSOLE}"
+                "a misspelled repository, missing rights or an expired token: run `docker login {host}` again, or press `L` in the console"
             ),
             Self::NoCredentials => {
                 format!(
-                    "if the repository's name is right, run `docker login {host}` as the user that runs pinnace, or press `L`{IN_CONSOLE}"
+                    "if the repository's name is right, run `docker login {host}` as the user that runs pinnace, or press `L` in the console"
                 )
             }
             Self::ImageId => "name the image by its repository and tag, or make sure that its nodes have it".to_owned(),

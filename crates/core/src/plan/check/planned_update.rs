@@ -17,7 +17,6 @@ use crate::swarm::{
     RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, TaskState, UpdateState, candidates, impossible,
 };
 use crate::text::name_list::join_names;
-use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::quoted;
 use crate::time::Time;
 
@@ -230,7 +229,7 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     let (owner, hint) = match group.kind {
         GroupKind::Database => (
             "the pgEdge control plane replaces this image at its next update of the database",
-            format!("`Y`{IN_CONSOLE} copies the `orchestrator_opts.swarm.image` for its spec"),
+            "`Y` in the console copies the `orchestrator_opts.swarm.image` for its spec".to_owned(),
         ),
         GroupKind::Stack => (
             "the next `docker stack deploy` may bring back the stack file's image",

@@ -12,7 +12,6 @@ use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, Task, TaskPair,
     UpdateState, admits, is_postgres, shared_database,
 };
-use crate::text::problem::IN_CONSOLE;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -120,7 +119,7 @@ fn resets(group: &GroupKey, service: &Service, to: u64) -> Vec<FindingWithoutSub
     match group.kind {
         GroupKind::Stack if service.label(STACK_IMAGE).is_some() => info(
             "the next `docker stack deploy` sets the number of the stack file again".to_owned(),
-            &format!("set `deploy.replicas: {to}` there to keep it: `Y`{IN_CONSOLE} copies the lines"),
+            &format!("set `deploy.replicas: {to}` there to keep it: `Y` in the console copies the lines"),
         ),
         GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => info(
             "the pgEdge control plane sets its own number the next time it updates this service".to_owned(),

@@ -95,10 +95,6 @@ impl Finding {
         }
     }
 
-    pub fn console_hint(&self) -> String {
-        self.hint.replace(crate::text::problem::IN_CONSOLE, "")
-    }
-
     pub fn is(&self, code: Code) -> bool {
         self.code == code.name()
     }

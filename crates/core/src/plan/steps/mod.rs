@@ -1,6 +1,7 @@
 //! The steps of a plan. Each kind has a folder with its data, its words and its inverse (`mod.rs`), its planning and its
 //! judgement. The engine has one driver for each.
 
+pub mod gate;
 pub mod image;
 pub mod node;
 pub mod remark;
@@ -17,7 +18,7 @@ use self::scale::ScaleStep;
 use self::unknown::UnknownStep;
 use super::edits::SpecEdit;
 use crate::image::Digest;
-use crate::journal::Direction;
+use crate::journal::{Direction, GATED_VERSION, TAGGED_VERSION};
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
 use crate::swarm::id::{NodeId, ServiceId};
@@ -48,14 +49,11 @@ pub struct Step {
     /// The numbers of tasks that restart and that keep running.
     pub effect: TaskImpact,
     pub kind: StepKind,
-    /// The rules for the members of Patroni clusters that it stops.
-    pub members: Vec<MemberRule>,
-    /// The request to the control plane that carries it out; `None` if pinnace edits the spec.
-    pub via: Option<Box<Delegation>>,
+    /// In the order in which they are asked.
+    pub gates: Vec<gate::PlannedGate>,
     /// The estimated time until its tasks run; `None` if it is not taken, or an older pinnace planned it.
     pub seconds: Option<u64>,
-    /// Set if its stored form names its kind, as in format 3.
-    pub is_tagged: bool,
+    pub form: StepForm,
     /// Keys of the stored form that this version does not know.
     pub extra: UnknownKeys,
 }
@@ -65,12 +63,43 @@ pub struct Step {
 pub enum StepKind {
     /// Gives a service an image or an earlier revision, restarts its tasks, or leaves it as it is.
     Image(ImageStep),
+    /// Has pgEdge's control plane give a service an image.
+    ControlPlane(DelegatedStep),
     /// Sets the number of replicas of a service.
     Scale(ScaleStep),
     /// Sets the availability or the role of a node, or removes it.
     Node(NodeStep),
     /// Does what only a newer pinnace knows.
     Unknown(UnknownStep),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DelegatedStep {
+    /// Several steps may share it.
+    pub request: Box<Delegation>,
+    /// What the service is expected to get, and its direct way back.
+    pub image: ImageStep,
+}
+
+/// How a step is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepForm {
+    /// Its kind follows from its keys.
+    Untagged,
+    /// It names its kind, with a prefix for its gates.
+    Tagged,
+    /// It names its kind, and lists its gates.
+    Gated,
+}
+
+impl StepForm {
+    pub(super) fn of(format: u32) -> Self {
+        match format {
+            ..TAGGED_VERSION => Self::Untagged,
+            TAGGED_VERSION => Self::Tagged,
+            GATED_VERSION.. => Self::Gated,
+        }
+    }
 }
 
 /// What every kind of step says about itself. Views, verbs and the executor's decisions know steps only through this.
@@ -273,10 +302,9 @@ impl Step {
             remarks: Vec::new(),
             effect: TaskImpact::default(),
             kind,
-            members: Vec::new(),
-            via: None,
+            gates: Vec::new(),
             seconds: None,
-            is_tagged: false,
+            form: StepForm::Untagged,
             extra: UnknownKeys::new(),
         }
     }
@@ -284,6 +312,7 @@ impl Step {
     fn described(&self) -> &dyn Describe {
         match &self.kind {
             StepKind::Image(step) => step,
+            StepKind::ControlPlane(step) => &step.image,
             StepKind::Scale(step) => step,
             StepKind::Node(step) => step,
             StepKind::Unknown(step) => step,
@@ -319,20 +348,19 @@ impl Step {
         match self.described().inverse() {
             // Each restart of a database is a risk of its own.
             Inverse::Restore if self.role().is_some() => Inverse::OnOrder("the member passed its gate"),
-            Inverse::Restore if self.via.is_some() => Inverse::OnOrder("the control plane has finished it"),
+            Inverse::Restore if self.via().is_some() => Inverse::OnOrder("the control plane has finished it"),
             inverse => inverse,
         }
     }
 
-    /// Returns the word for who or what else takes part in the step; an older program must not take it without them.
-    pub(super) fn party(&self) -> Option<&'static str> {
-        let careful = || self.image()?.care.binding().map(|_| "careful");
-        self.via.as_ref().map(|_| "control-plane").or_else(|| self.members.first().map(|_| "patroni")).or_else(careful)
+    /// Returns the request to the control plane that carries the step out.
+    pub fn via(&self) -> Option<&Delegation> {
+        if let StepKind::ControlPlane(step) = &self.kind { Some(&step.request) } else { None }
     }
 
     /// Returns the rule for the member of a Patroni cluster that the step restarts.
     pub fn member_rule(&self) -> Option<&MemberRule> {
-        self.members.first().filter(|_| self.image().is_some())
+        self.image().and(self.members().next())
     }
 
     /// Returns the role that this member had when the plan was made.
@@ -340,25 +368,27 @@ impl Step {
         Some(self.member_rule()?.role)
     }
 
-    /// Describes what is done before the step, a line each: switchovers, and a request that the step before does not share.
+    /// Describes a request that the step before does not share, and the step's gates, a line each.
     pub(super) fn prelude(&self, before: Option<&Self>) -> Vec<String> {
-        let switchover = |rule: &MemberRule| {
-            let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
-            format!("switch the primary over from {}; writes pause for seconds", name.unwrap_or_default())
-        };
-        let care = self
-            .image()
-            .filter(|_| self.action.is_active())
-            .and_then(|image| image.care.describe(self.effect.restarts));
-        let request = self.via.iter().filter(|_| before.is_none_or(|before| before.via != self.via));
-        let switchovers = self.members.iter().filter(|rule| rule.switches_over && self.action.is_active());
-        switchovers.map(switchover).chain(request.flat_map(|request| request.describe())).chain(care).collect()
+        let mut lines = Vec::new();
+        if let Some(request) = self.via()
+            && before.and_then(Self::via) != Some(request)
+        {
+            lines.extend(request.describe());
+        }
+        if self.action.is_active() {
+            lines.extend(self.gates.iter().filter_map(|gate| gate.describe(self)));
+        }
+        lines
     }
 
     /// Returns the command that does the same without pinnace.
     pub fn command(&self) -> String {
-        let prelude = self.prelude(None).into_iter().map(|line| format!("# {line}"));
-        prelude.chain(self.via.is_none().then(|| self.described().command(self))).collect::<Vec<_>>().join("\n")
+        let mut lines: Vec<String> = self.prelude(None).iter().map(|line| format!("# {line}")).collect();
+        if self.via().is_none() {
+            lines.push(self.described().command(self));
+        }
+        lines.join("\n")
     }
 
     /// Returns the name by which an operator knows the target.

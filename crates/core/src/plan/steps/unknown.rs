@@ -1,14 +1,13 @@
-//! A step of a kind that a newer pinnace added. It is shown and kept as it is stored, and never taken.
+//! A step with a kind or a gate that a newer pinnace added. It is shown and kept as it is stored, and never taken.
 
 use serde_json::{Map, Value};
 
 use super::{Describe, Inverse, Step, StepAction, Target, Values};
 use crate::text::sanitize::clean;
 
-/// The data of a step of an unknown kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownStep {
-    /// The name of its kind.
+    /// The name of its kind, or of the gate.
     pub kind: String,
     /// The whole step, as it is stored.
     pub stored: Map<String, Value>,

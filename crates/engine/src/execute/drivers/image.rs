@@ -1,20 +1,18 @@
 //! The driver of a step that gives a service an image, or an earlier revision.
 
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
 
-use super::Turn;
-use super::probe::CONTROLS;
 use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{self, Preparation, Revision as _, SpecEditor};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::docker::{PacedUpdate, SourceSpec};
+use crate::execute::gates::{Gates, Proof, Sight};
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::OTHER_REVISION;
-use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, Verdict, overtaken};
+use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, overtaken};
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::journal::{Direction, StepState};
@@ -23,17 +21,15 @@ use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{CredentialOrigin, ImageStep, StepAction, assess_canary, assess_image};
 use pinnace_core::plan::{Pace, PaceChoice, PaceMeans};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{PLACEMENT, SpecCopy, Task, TaskState};
+use pinnace_core::swarm::{PLACEMENT, SpecCopy, TaskState};
 use pinnace_core::swarm::{Service, ServiceMode, candidates, nodes_by_id};
+use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
 
-/// What the watch over a step about an image remembers, with its further checks.
-pub(super) struct ImageMemory {
+pub(crate) struct ImageMemory {
     service: ServiceMemory,
-    member: super::members::GateMemory,
-    probe: super::probe::ProbeMemory,
-    hold: super::canary::HoldMemory,
-    has_told_of_two_servers: bool,
+    gates: Gates,
 }
 
 impl SpecEditor for ImageStep {
@@ -45,7 +41,7 @@ impl SpecEditor for ImageStep {
     }
 
     fn moved(&self, now: &ServiceRevision, name: &str, is_before: bool) -> Option<String> {
-        service::other_image(now, name, &self.from.image).filter(|_| !is_before)
+        if is_before { None } else { service::other_image(now, name, &self.from.image) }
     }
 
     fn overtaken(&self, now: &ServiceRevision, direction: Direction) -> String {
@@ -62,8 +58,8 @@ impl SpecEditor for ImageStep {
         if direction == Direction::Back || step.action != StepAction::Update || self.unchecked.is_some() {
             return Ok(None);
         }
-        let has_landed = |now: ServiceRevision| now.fields(turn) == EditedFieldsState::Target;
-        if run.state_of(at) != StepState::Untouched && spec_edit::read(self, run, &mut 0).await?.is_none_or(has_landed)
+        if run.state_of(at) != StepState::Untouched
+            && spec_edit::read(self, run, &mut 0).await?.is_none_or(|now| now.fields(turn) == EditedFieldsState::Target)
         {
             return Ok(None);
         }
@@ -112,21 +108,22 @@ impl SpecEditor for ImageStep {
         now: &ServiceRevision,
         prepared: &Preparation,
     ) -> Result<Option<PacedUpdate>, Problem> {
-        let refused = |why| Problem::new(format!("not started: {why}"), "plan again");
-        if let Some(canary) = self.care.canary.filter(|_| turn.direction == Direction::Forward) {
-            return now.held(self, canary.tasks).map(Some).map_err(refused);
-        }
-        // On the way back, the previous spec has the credentials from before the step.
-        let back =
-            || Some(Pace { by: PaceMeans::EngineRollback, ..Pace::of(&now.own_service(), PaceChoice::default())? });
-        let pace = if turn.direction == Direction::Forward { self.pace } else { back() };
-        let update = now.update(self, turn.direction, prepared.source.as_ref(), pace, &run.policies);
-        update.map(Some).map_err(refused)
+        let source = prepared.source.as_ref();
+        let update = match (turn.direction, turn.step.canary()) {
+            (Direction::Forward, Some(canary)) => now.held(self, canary.tasks),
+            (Direction::Forward, None) => now.update(self, turn.direction, source, self.pace, &run.policies),
+            (Direction::Back, _) => {
+                // The previous spec has the credentials from before the step.
+                let pace = Pace::of(&now.own_service(), PaceChoice::default());
+                let pace = pace.map(|pace| Pace { by: PaceMeans::EngineRollback, ..pace });
+                now.update(self, turn.direction, source, pace, &run.policies)
+            }
+        };
+        update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))
     }
 
-    fn begin_watch(&self, _: &ChangeRun, _: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
-        let (member, probe, hold) = Default::default();
-        ImageMemory { service: ServiceMemory::new(known), member, probe, hold, has_told_of_two_servers: false }
+    fn begin_watch(&self, _: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
+        ImageMemory { service: ServiceMemory::new(known), gates: Gates::of(watch.turn.step) }
     }
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ImageMemory) -> Option<WatchEnd> {
@@ -138,21 +135,20 @@ impl SpecEditor for ImageStep {
         if seen.revision.fields(watch.turn) == EditedFieldsState::Target {
             seen.revision.service.view_rollback_as_update();
         }
-        let canary = self.care.canary.filter(|_| direction == Direction::Forward);
-        if canary.is_some()
-            && let Err(end) = run.align_hold(watch.turn, &seen.revision).await
-        {
-            return end;
-        }
-        let canary = canary.filter(|_| run.progress.hold(at).stands());
-        let verdict = match judge(self, run, watch, memory, &seen).await {
-            Ok(verdict) => verdict,
-            Err(problem) => return Some(WatchEnd::Failed(problem)),
+        let aim =
+            Aim { image: self.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
+        let look = memory.service.take_in(watch, &seen, aim);
+        let verdict = match step.canary() {
+            Some(canary) if direction == Direction::Forward && !run.progress.hold(at).is_released() => {
+                assess_canary(&look, canary.tasks)
+            }
+            _ => assess_image(&look),
         };
-        let ImageMemory { hold, probe, .. } = memory;
-        if let Some(canary) = canary
-            && let ControlFlow::Break(end) = run.keep_hold(watch, (self, canary), &seen, (hold, probe), &verdict).await
-        {
+        let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
+        let ruled = memory.gates.after(run, watch, &mut sight).await;
+        let Sight { verdict, proof, .. } = sight;
+        service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
+        if let Err(end) = ruled {
             return end;
         }
         let end = memory.service.follow(run, watch, &seen, verdict).await?;
@@ -163,11 +159,9 @@ impl SpecEditor for ImageStep {
         }
         // A member's gate has said what it proved.
         if matches!(end, WatchEnd::Converged) && had_tasks && step.member_rule().is_none_or(|rule| rule.is_blind) {
-            let ran = |task: &&Task| watch.up.value.contains(&task.id) && task.state == TaskState::Running;
-            let text = match seen.tasks.iter().filter(ran).count() {
-                0 => "its tasks ran to their end".to_owned(),
-                tasks => self.care.checked(tasks, watch.settle, memory.probe.passes()),
-            };
+            let up =
+                seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running);
+            let text = checked(self, watch, up.count(), &proof);
             run.emit(ChangeEventKind::Checked { unit: at, text });
         }
         Some(end)
@@ -178,33 +172,24 @@ impl SpecEditor for ImageStep {
     }
 }
 
-/// Judges a reading by the tasks, a member's gate and the probe, and shows it; `Err` holds why one of the latter failed.
-async fn judge(
-    step: &ImageStep,
-    run: &mut ChangeRun,
-    watch: &mut Watch<'_>,
-    memory: &mut ImageMemory,
-    seen: &Reading,
-) -> Result<Verdict, Problem> {
-    let Turn { at, direction, .. } = watch.turn;
-    let aim = Aim { image: step.toward(direction), scaling: None, since: memory.service.since(seen.rollout_start()) };
-    let look = memory.service.take_in(watch, seen, aim);
-    let canary = step.care.canary.filter(|_| direction == Direction::Forward && run.progress.hold(at).stands());
-    let verdict = canary.map_or_else(|| assess_image(&look), |canary| assess_canary(&look, canary.tasks));
-    if let Some(host) = look.second_server().filter(|_| !std::mem::replace(&mut memory.has_told_of_two_servers, true)) {
-        watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));
+/// Says what was checked of a step that is done with so many running tasks.
+fn checked(step: &ImageStep, watch: &Watch<'_>, tasks: usize, proof: &Proof) -> String {
+    if tasks == 0 {
+        return "its tasks ran to their end".to_owned();
     }
-    let is_in = |task: &Task, states: &[TaskState]| task.desired == TaskState::Running && states.contains(&task.state);
-    let has_started =
-        look.tasks.iter().any(|task| is_in(task, &[TaskState::Starting, TaskState::Running]) && look.is_fresh(task));
-    let verdict = run.hold_at_gate(watch, &mut memory.member, verdict, has_started).await;
-    let old = look.tasks.iter().filter(|task| is_in(task, &[TaskState::Running]) && !look.is_fresh(task));
-    let verdict = run
-        .ask_probe(watch, &mut memory.probe, verdict, old.take(CONTROLS).map(|task| task.id.clone()).collect())
-        .await;
-    service::show(run, watch, &look, &verdict, |task| look.is_fresh(task));
-    let failure = memory.member.failure.take().or(memory.probe.failure.take());
-    failure.map_or(Ok(verdict), Err)
+    let up =
+        if watch.settle.is_zero() { "started".to_owned() } else { format!("stayed up for {}", span(watch.settle)) };
+    let health = match step.health_check {
+        Some(true) => "health check passed",
+        Some(false) => "no health check",
+        None => "no health check known",
+    };
+    let probe = match watch.turn.step.probe() {
+        Some(probe) if proof.is_probed => format!("probe {probe} passed"),
+        Some(_) => "the probe decided nothing".to_owned(),
+        None => "no probe".to_owned(),
+    };
+    format!("{tasks} {} {up}; {health}, {probe}", plural(tasks, "task"))
 }
 
 /// Reads the copy of the revision that a step restores.

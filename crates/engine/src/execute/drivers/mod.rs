@@ -1,33 +1,20 @@
 //! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
 
-mod canary;
-mod delegate;
+mod control_plane;
 mod image;
-mod members;
 mod node;
 mod policies;
-mod probe;
-mod pull;
 mod scale;
-mod service;
-mod spec_edit;
+pub(super) mod service;
+pub(super) mod spec_edit;
 
 use futures_util::future::{BoxFuture, FutureExt as _, err, ok};
 
 use super::lease::LeaseLost;
-use super::run::ChangeRun;
+use super::run::{ChangeRun, Turn};
 use crate::docker::{Docker, DockerError};
 use pinnace_core::journal::{Direction, StepState, UpdateIntent};
 use pinnace_core::plan::{Step, StepKind, UnknownStep};
-
-/// A step of the running change, and the direction in which it is taken.
-#[derive(Clone, Copy)]
-pub(super) struct Turn<'a> {
-    /// The step's index in the plan.
-    at: usize,
-    step: &'a Step,
-    direction: Direction,
-}
 
 /// What the executor asks of a kind of step. A kind that writes nothing implements only `act`.
 pub(super) trait Driver: Sync {
@@ -53,11 +40,9 @@ pub(super) trait Driver: Sync {
 }
 
 pub(super) fn driver(step: &Step) -> &dyn Driver {
-    if let Some(request) = &step.via {
-        return &**request;
-    }
     match &step.kind {
         StepKind::Image(step) => step,
+        StepKind::ControlPlane(step) => step,
         StepKind::Scale(step) => step,
         StepKind::Node(step) => step,
         StepKind::Unknown(step) => step,
@@ -74,12 +59,12 @@ impl Driver for UnknownStep {
 impl ChangeRun {
     /// Takes a step, or takes it back.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
-        if direction == Direction::Forward && self.state_of(at) == StepState::Untouched && !self.pull_first().await? {
-            return Ok(());
-        }
-        let at = self.instead.take().unwrap_or(at);
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(()) };
-        let mut together = self.together(&step, direction);
+        let mut together = Vec::new();
+        if step.goes_together() && direction == Direction::Forward && !self.options.mode.step {
+            together = self.steps_in(StepState::is_open);
+            together.retain(|(_, step)| step.goes_together());
+        }
         // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
         if let Some(post) = self.doubt {
             together.sort_by_key(|(at, _)| *at != post.unit);
@@ -97,17 +82,6 @@ impl ChangeRun {
         self.restore_settled_policies().await
     }
 
-    /// Returns the steps that are left of those which go together with one; empty if it goes alone.
-    fn together(&self, step: &Step, direction: Direction) -> Vec<(usize, Step)> {
-        let goes_together = step.goes_together() && direction == Direction::Forward && !self.options.mode.step;
-        let is_left = |at: usize| {
-            matches!(self.state_of(at), StepState::Untouched | StepState::Updating | StepState::RollingBack)
-        };
-        let steps =
-            self.record.plan.active().filter(|(at, step)| goes_together && step.goes_together() && is_left(*at));
-        steps.map(|(at, step)| (at, step.clone())).collect()
-    }
-
     /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached slot write.
     pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
         let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
@@ -120,9 +94,8 @@ impl ChangeRun {
     /// Marks the finished steps whose results were lost since: with them the change cannot end as done. The order that follows
     /// passes them.
     pub(super) async fn find_reversed(&mut self) -> Result<(), LeaseLost> {
-        let done = self.record.plan.active().filter(|(at, _)| self.state_of(*at) == StepState::Done);
-        for (at, step) in done.map(|(at, step)| (at, step.clone())).collect::<Vec<_>>() {
-            driver(&step).recheck(self, Turn { at, step: &step, direction: Direction::Forward }).await?;
+        for (at, step) in self.steps_in(|state| state == StepState::Done) {
+            driver(&step).recheck(self, Turn::forward(at, &step)).await?;
         }
         Ok(())
     }

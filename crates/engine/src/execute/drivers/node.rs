@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Turn;
 use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, Revision, SpecEditor};
 use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter};
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{Verdict, node_overtaken};
 use pinnace_core::journal::Direction;
 use pinnace_core::plan::{
@@ -68,11 +67,10 @@ impl SpecEditor for NodeStep {
     }
 
     fn moved(&self, now: &NodeRevision, name: &str, is_before: bool) -> Option<String> {
-        let why = if is_before {
-            removal_obstacle(&now.node).filter(|_| self.removes())?.why
-        } else {
-            node_overtaken(&now.node)
-        };
+        if is_before && !self.removes() {
+            return None;
+        }
+        let why = if is_before { removal_obstacle(&now.node)?.why } else { node_overtaken(&now.node) };
         Some(format!("node {name}: {why}"))
     }
 
@@ -90,8 +88,10 @@ impl SpecEditor for NodeStep {
         turn: Turn<'_>,
         now: &NodeRevision,
     ) -> Result<Option<Problem>, LeaseLost> {
-        let obstacle = removal_obstacle(&now.node).filter(|_| self.removes() && turn.direction == Direction::Forward);
-        Ok(obstacle.map(|problem| problem.causing("not removed")))
+        if !self.removes() || turn.direction == Direction::Back {
+            return Ok(None);
+        }
+        Ok(removal_obstacle(&now.node).map(|problem| problem.causing("not removed")))
     }
 
     fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, _: Option<BTreeSet<String>>) -> Names {
@@ -111,19 +111,19 @@ impl SpecEditor for NodeStep {
             }
             Ok(None) => return Some(WatchEnd::Superseded(NodeRevision::removed())),
             Err(fault) => {
-                run.trouble(&fault.to_string());
+                run.report_fault(&fault);
                 return None;
             }
         };
         run.trouble("");
-        let now = run.cluster.docker.clock().boottime();
+        let now = run.now();
         let look = read.look(self, watch.turn, names);
         let verdict = assess_node(&look);
         watch.show(run, look.lines(), String::new(), &verdict);
         watch.up.set(look.up().into_iter().map(str::to_owned).collect(), now);
         match verdict {
             Verdict::Converged => {
-                watch.moves_on(run, String::new(), now);
+                watch.moves_on(run, None, now);
                 if look.is_drain() {
                     if !watch.up.value.is_empty() && !watch.has_settled::<NodeRevision>(run, &self.node, now).await {
                         return None;
@@ -132,11 +132,11 @@ impl SpecEditor for NodeStep {
                 }
                 Some(WatchEnd::Converged)
             }
-            Verdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, now),
+            Verdict::Pending(wait) => watch.waits_for(run, wait, now),
             Verdict::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
             // The engine never undoes a change of a node.
-            Verdict::Failed { why } | Verdict::RolledBackByEngine { why } | Verdict::PausedWithoutFault { why } => {
-                Some(WatchEnd::Failed(Problem::new(why, "")))
+            Verdict::Failed { cause, .. } | Verdict::RolledBackByEngine(cause) | Verdict::PausedWithoutFault(cause) => {
+                Some(WatchEnd::Failed(cause))
             }
         }
     }

@@ -4,19 +4,28 @@
 //! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
 
 use super::spec_edit::{self, RETRY, TRIES};
-use crate::docker::ServiceRevision;
+use crate::docker::{PacedUpdate, ServiceRevision};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
-use pinnace_core::journal::HELD;
+use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::ImageStep;
-use pinnace_core::swarm::{Task, TaskState, UpdateState};
+use pinnace_core::swarm::{TaskState, UpdateState};
 
 impl ChangeRun {
+    /// Adds the policy of an update for the next write of the slot; returns whether it is new.
+    pub(in crate::execute) fn add_policy(&mut self, update: &PacedUpdate) -> bool {
+        let Some(policy) = update.policy.as_ref().filter(|policy| !self.policies.contains(policy)) else {
+            return false;
+        };
+        self.policies.push(policy.clone());
+        true
+    }
+
     /// Returns the steps whose services may have a temporary policy.
     fn paced_steps(&self) -> Vec<(usize, ImageStep)> {
-        let is_paced = |step: &ImageStep| self.policies.iter().any(|policy| policy.service == step.service);
-        let steps = self.record.plan.image_updates().filter(|placed| is_paced(placed.image));
+        let steps = self.record.plan.image_updates();
+        let steps = steps.filter(|placed| self.policies.iter().any(|policy| policy.service == placed.image.service));
         steps.map(|placed| (placed.at, placed.image.clone())).collect()
     }
 
@@ -30,42 +39,43 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Restores all policies before a change ends. Returns why that has to wait for an operator, if it does.
-    pub(in crate::execute) async fn restore_all_policies(&mut self) -> Result<Option<String>, LeaseLost> {
+    /// Restores all policies before a change ends. If that would do harm, the change is left for an operator to decide.
+    pub(in crate::execute) async fn restore_policies_or_detach(&mut self) -> Result<(), LeaseLost> {
         let mut obstacle = None;
         for (at, step) in self.paced_steps() {
             // Only its release lets the tasks behind a canary follow; those of another client's deploy must.
-            let (state, stands) = (self.state_of(at), self.progress.hold(at).stands());
+            let state = self.state_of(at);
+            let name = self.record.plan.steps[at].name.clone();
             let has_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
             if has_hold
                 && !self.progress.hold(at).is_released()
                 && matches!(state, StepState::Updating | StepState::Failed)
                 && spec_edit::read(&step, self, &mut 0).await?.is_some_and(|now| now.service.is_held())
             {
-                let name = &self.record.plan.steps[at].name;
-                let is_open = stands && state == StepState::Updating;
-                obstacle = Some(if is_open {
-                    format!("{name}{HELD}")
+                obstacle = Some(if self.progress.hold(at).stands() && state == StepState::Updating {
+                    Question::Held { unit: at }.worded(&self.record.plan)
                 } else {
-                    format!("{name} is still held: only a rollback ends that")
+                    let text = format!("{name} is still held: only a rollback ends that");
+                    OpenQuestion::new(Question::Stopped, None, &text)
                 });
                 continue;
             }
             let is_answered = self.is_kept_by_order
                 || self.progress.passed.contains(&at)
                 || (has_hold && state == StepState::Superseded);
-            let harm = if is_answered { None } else { self.harm_of_restoring(at, &step).await? };
-            match harm {
-                Some(harm) => {
-                    obstacle = Some(format!(
-                        "{} still has a temporary update policy: restoring its own {harm}",
-                        self.record.plan.steps[at].name
-                    ));
-                }
-                None => self.restore_policy(&step).await?,
+            if !is_answered && let Some(harm) = self.harm_of_restoring(at, &step).await? {
+                let text = format!("{name} still has a temporary update policy: restoring its own {harm}");
+                obstacle = Some(OpenQuestion::new(Question::Stopped, None, &text));
+            } else {
+                self.restore_policy(&step).await?;
             }
         }
-        Ok(obstacle)
+        match obstacle {
+            Some(open) => self.halt(open, OperatorCommand::Detach),
+            // Nothing restores one that is of no step.
+            None => self.policies.clear(),
+        }
+        Ok(())
     }
 
     /// Says what the write that restores a policy would cost besides. Any write continues a paused rollout, and overwrites the
@@ -79,10 +89,12 @@ impl ChangeRun {
             return Ok(None);
         }
         let is_over = service.update.as_ref().is_none_or(|update| update.state == UpdateState::Completed);
-        let is_old = |task: &Task| task.image != service.image() || task.rest.as_deref() != Some(&service.template);
-        let runs = |task: &Task| task.state == TaskState::Running && task.desired == TaskState::Running;
         let tasks = self.cluster.docker.tasks_of(&service.id).await;
-        if !is_over && tasks.map_or(true, |tasks| tasks.iter().any(|task| runs(task) && is_old(task))) {
+        let has_old = tasks.iter().flatten().any(|task| {
+            let is_old = task.image != service.image() || task.rest.as_deref() != Some(&service.template);
+            is_old && task.state == TaskState::Running && task.desired == TaskState::Running
+        });
+        if !is_over && (has_old || tasks.is_err()) {
             return Ok(Some("would continue the rollout, and replace tasks that still run"));
         }
         let is_last_copy =

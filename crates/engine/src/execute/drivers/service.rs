@@ -4,15 +4,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Turn;
-use super::spec_edit::watch::{Watch, WatchEnd, failure};
+use super::spec_edit::watch::{Watch, WatchEnd};
 use super::spec_edit::{Preparation, RETRY, Revision, TRIES};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, DockerError, ServiceRevision, SpecEditState, UpdateCredentials};
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Told, Turn};
 use pinnace_core::change::{
-    AssignedNode, EditedFieldsState, ImageLookups, MEDDLED, ReplicaChange, ServiceObservation, StepProgress, TaskLine,
-    Verdict, cause, meddled,
+    AssignedNode, EditedFieldsState, ImageLookups, ReplicaChange, ServiceObservation, TaskLine, Verdict, cause, meddled,
 };
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
@@ -72,13 +70,13 @@ impl Revision for ServiceRevision {
 }
 
 /// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
-pub(super) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
+pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
     let tasks = patiently("its tasks", || docker.tasks_of(id)).await?;
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
 /// Repeats a read without which a step cannot start; `what` names its subject in the error.
-pub(super) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
+pub(crate) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
     what: &str,
     read: impl Fn() -> F,
 ) -> Result<T, Problem> {
@@ -96,22 +94,21 @@ pub(super) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
 }
 
 /// Describes the image of a service, if it is not the one that the plan saw.
-pub(super) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> Option<String> {
+pub(crate) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> Option<String> {
     let image = now.service.image();
     (image != planned).then(|| format!("service {name} runs {image} now, not {planned}"))
 }
 
 /// Asks the registry about an image, without delaying the change for long.
-pub(super) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<ResolvedImage> {
-    let late = || Fact::Failed {
+pub(crate) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<ResolvedImage> {
+    tokio::time::timeout(PATIENCE, cluster.image(&image.text)).await.unwrap_or_else(|_| Fact::Failed {
         why: LookupError::Unreachable(format!("no answer in {} s", PATIENCE.as_secs())),
         at: cluster.docker.clock().now(),
-    };
-    tokio::time::timeout(PATIENCE, cluster.image(&image.text)).await.unwrap_or_else(|_| late())
+    })
 }
 
 /// One reading of a service with its tasks and the nodes.
-pub(super) struct Reading {
+pub(crate) struct Reading {
     pub revision: ServiceRevision,
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
@@ -121,7 +118,7 @@ pub(super) struct Reading {
 
 impl Reading {
     /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
-    pub(super) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
+    pub(crate) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
         let (revision, mut tasks, nodes) = tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes());
         // The list may be older than the engine's verdict, and then lacks the failed task that explains it.
@@ -134,7 +131,7 @@ impl Reading {
                 return Err(Some(WatchEnd::Superseded(ServiceRevision::removed())));
             }
             (Err(fault), ..) | (.., Err(fault)) | (_, Err(fault), _) => {
-                run.trouble(&fault.to_string());
+                run.report_fault(&fault);
                 return Err(None);
             }
             (Ok(revision), Ok(tasks), Ok(nodes)) => Self {
@@ -150,7 +147,7 @@ impl Reading {
     }
 
     /// Returns when the engine began the service's last rollout.
-    pub(super) fn rollout_start(&self) -> Option<Time> {
+    pub(crate) fn rollout_start(&self) -> Option<Time> {
         self.revision.service.update.as_ref().and_then(|update| update.started)
     }
 
@@ -160,7 +157,7 @@ impl Reading {
         // The hash of the rest has the parts that a revision replaces.
         let restores = step.image().is_some_and(|image| image.restore().is_some());
         if restores
-            || step.via.is_some()
+            || step.via().is_some()
             || self.revision.fields(watch.turn) != EditedFieldsState::Target
             || self.revision.has_planned_rest(step)
         {
@@ -168,8 +165,7 @@ impl Reading {
         }
         let service = &self.revision.service;
         let engine_goes_back = service.policy.on_failure == FailureAction::Rollback && direction == Direction::Forward;
-        let is_told = |step: &StepProgress| step.notes.iter().any(|note| note.contains(MEDDLED));
-        if !run.progress.steps.get(at).is_some_and(is_told) {
+        if run.told.insert(Told::OtherEdits { step: at }) {
             watch.note(run, meddled(service, engine_goes_back));
         }
     }
@@ -177,7 +173,7 @@ impl Reading {
 
 /// What a step wants of a service's tasks.
 #[derive(Clone, Copy)]
-pub(super) struct Aim<'a> {
+pub(crate) struct Aim<'a> {
     pub image: &'a str,
     pub scaling: Option<ReplicaChange<'a>>,
     /// From [`ServiceMemory::since`].
@@ -186,13 +182,15 @@ pub(super) struct Aim<'a> {
 
 /// What the watch over a service remembers.
 #[derive(Default)]
-pub(super) struct ServiceMemory {
+pub(crate) struct ServiceMemory {
     /// The ids of the tasks from before the update.
     pub known: BTreeSet<String>,
     /// Set if this process posted the update.
     posted: bool,
-    /// The first failure seen, and its node; kept because the engine stores only five tasks a slot.
-    first: Option<(String, AssignedNode)>,
+    /// The first failure seen; kept because the engine stores only five tasks a slot.
+    first: Option<Problem>,
+    /// Its node, if that could not get the image.
+    without_image: Option<AssignedNode>,
     /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task completing.
     continued: u32,
     /// The most tasks that counted as up because they had completed.
@@ -200,18 +198,18 @@ pub(super) struct ServiceMemory {
 }
 
 impl ServiceMemory {
-    pub(super) fn new(known: Option<BTreeSet<String>>) -> Self {
+    pub(crate) fn new(known: Option<BTreeSet<String>>) -> Self {
         Self { posted: known.is_some(), known: known.unwrap_or_default(), ..Self::default() }
     }
 
     /// Returns from when tasks belong to an update that another process posted at about this time: the engine records its start
     /// shortly before or after it creates the first task.
-    pub(super) fn since(&self, posted: Option<Time>) -> Option<Time> {
-        posted.filter(|_| !self.posted).map(|at| Time(at.0 - 2000))
+    pub(crate) fn since(&self, posted: Option<Time>) -> Option<Time> {
+        if self.posted { None } else { Some(Time(posted?.0 - 2000)) }
     }
 
     /// Remembers the tasks that are up and the first failure, and returns the reading in the form that is judged.
-    pub(super) fn take_in<'a>(
+    pub(crate) fn take_in<'a>(
         &'a mut self,
         watch: &mut Watch<'_>,
         seen: &'a Reading,
@@ -235,22 +233,28 @@ impl ServiceMemory {
         let look = ServiceObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
         watch.policy_wait = look.policy_wait();
         // The engine pauses once for each batch of a one-shot.
-        let has_completed = |task: &&Task| task.state == TaskState::Complete && watch.up.value.contains(&task.id);
-        let completed = seen.tasks.iter().filter(has_completed).count();
+        let completed = seen
+            .tasks
+            .iter()
+            .filter(|task| task.state == TaskState::Complete && watch.up.value.contains(&task.id))
+            .count();
         if completed > self.completed {
             (self.completed, self.continued) = (completed, 0);
         }
-        if self.first.is_none() {
-            self.first = look.failure().map(|task| {
+        if self.first.is_none()
+            && let Some(task) = look.failure()
+        {
+            self.first = Some(look.describe(task));
+            if is_about_image(&task.error) {
                 let platform = look.node(task).map(|node| node.platform.clone());
-                (look.describe(task), AssignedNode { name: look.host(task), platform })
-            });
+                self.without_image = Some(AssignedNode { name: look.host(task), platform });
+            }
         }
         look
     }
 
     /// Acts on the verdict about a reading; returns the result if the watch ends.
-    pub(super) async fn follow(
+    pub(crate) async fn follow(
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
@@ -259,21 +263,23 @@ impl ServiceMemory {
     ) -> Option<WatchEnd> {
         match verdict {
             Verdict::Converged => {
-                watch.moves_on(run, String::new(), seen.now);
+                watch.moves_on(run, None, seen.now);
                 let has_settled = watch.has_settled::<ServiceRevision>(run, &seen.revision.service.id, seen.now).await;
                 has_settled.then_some(WatchEnd::Converged)
             }
-            Verdict::Failed { why } => {
-                let mut problem = failure(self.with_first(why));
+            Verdict::Failed { cause, sequel } => {
+                let mut problem = self.failure(cause, sequel);
                 if watch.has_arrived() {
                     problem.why.push_str("; it was running before");
                 }
                 Some(WatchEnd::Failed(problem))
             }
-            Verdict::PausedWithoutFault { why } => self.continue_rollout(run, watch, seen, why).await,
-            Verdict::RolledBackByEngine { why } => Some(WatchEnd::RolledBackByEngine(self.with_first(why))),
+            Verdict::PausedWithoutFault(cause) => self.continue_rollout(run, watch, seen, cause).await,
+            Verdict::RolledBackByEngine(cause) => {
+                Some(WatchEnd::RolledBackByEngine(self.failure(cause, Some("the engine rolled it back"))))
+            }
             Verdict::Superseded { what } => Some(WatchEnd::Superseded(ServiceRevision::overtaken(what))),
-            Verdict::Pending { waits, stuck } => watch.waits_for(run, waits, stuck, seen.now),
+            Verdict::Pending(wait) => watch.waits_for(run, wait, seen.now),
         }
     }
 
@@ -284,13 +290,11 @@ impl ServiceMemory {
         run: &mut ChangeRun,
         watch: &Watch<'_>,
         seen: &Reading,
-        why: String,
+        Problem { why, hint }: Problem,
     ) -> Option<WatchEnd> {
         if self.continued == CONTINUED {
-            return Some(WatchEnd::Failed(failure(format!(
-                "the engine paused the rollout {} times; {why}",
-                CONTINUED + 1
-            ))));
+            let why = format!("the engine paused the rollout {} times; {why}", CONTINUED + 1);
+            return Some(WatchEnd::Failed(Problem { why, hint }));
         }
         // Like a fencing write, this one needs no announcement: it changes nothing, whenever it is carried out. A lost lease is
         // found by the next step.
@@ -301,25 +305,26 @@ impl ServiceMemory {
         None
     }
 
-    /// Adds the first failure seen, as the engine may have forgotten it since.
-    fn with_first(&self, why: String) -> String {
-        match &self.first {
-            Some((first, _)) if !why.contains(first.as_str()) => format!("{first}; {why}"),
-            _ => why,
-        }
+    /// Words a failure, beginning with the first one seen: the engine may have forgotten that since.
+    fn failure(&self, cause: Problem, sequel: Option<&str>) -> Problem {
+        let first = self.first.clone().unwrap_or_else(|| cause.clone());
+        let mut parts = vec![first.why, cause.why];
+        parts.dedup();
+        parts.extend(sequel.map(str::to_owned));
+        Problem::new(parts.join("; "), first.hint)
     }
 
-    pub(super) async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
-        match &self.first {
-            Some((_, host)) => explain_pull(cluster, image, host, problem).await,
+    pub(crate) async fn explain(&self, cluster: &Cluster, image: &str, problem: Problem) -> Problem {
+        match &self.without_image {
+            Some(host) => explain_pull(cluster, image, host, problem).await,
             None => problem,
         }
     }
 }
 
 /// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
-pub(super) async fn explain_pull(cluster: &Cluster, image: &str, host: &AssignedNode, problem: Problem) -> Problem {
-    let (Ok(image), true) = (ImageRef::parse(image), is_about_image(&problem.why)) else { return problem };
+pub(crate) async fn explain_pull(cluster: &Cluster, image: &str, host: &AssignedNode, problem: Problem) -> Problem {
+    let Ok(image) = ImageRef::parse(image) else { return problem };
     let ours = look_up(cluster, &image).await;
     let bare = match &ours {
         Fact::Known { .. } => {
@@ -331,7 +336,7 @@ pub(super) async fn explain_pull(cluster: &Cluster, image: &str, host: &Assigned
 }
 
 /// Reports the tasks of a service: those that should run first, then the newest. `is_target` says which the step leads to.
-pub(super) fn show(
+pub(crate) fn show(
     run: &mut ChangeRun,
     watch: &Watch<'_>,
     look: &ServiceObservation<'_>,
@@ -340,7 +345,7 @@ pub(super) fn show(
 ) {
     let mut tasks: Vec<&Task> = look.tasks.iter().collect();
     tasks.sort_by_key(|task| (task.desired != TaskState::Running, Reverse(task.created)));
-    let line = |task: &Task| TaskLine {
+    let lines = tasks.into_iter().map(|task| TaskLine {
         id: task.id.clone(),
         service: String::new(),
         slot: task.slot,
@@ -349,7 +354,7 @@ pub(super) fn show(
         error: task.error.to_string(),
         since: task.state_since(),
         fresh: is_target(task),
-    };
+    });
     let update = look.service.update.as_ref().map(|update| format!("{}: {}", update.state, update.message));
-    watch.show(run, tasks.into_iter().map(line), update.unwrap_or_default(), verdict);
+    watch.show(run, lines, update.unwrap_or_default(), verdict);
 }

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 
 use pinnace_core::change::admission::{Consent, Request, admit};
 use pinnace_core::change::{
-    CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, Question as Put, contradicted,
-    edited_by_others, offer,
+    CommandContext, ExecutionPolicy, OperatorCommand, Progress, Question, contradicted, edited_by_others, has_effect,
+    offer,
 };
 use pinnace_core::history::failed_here;
 use pinnace_core::image::image_at;
@@ -157,10 +157,10 @@ impl ShownChange<'_> {
     /// Returns the step whose tasks the engine replaces now, whatever the change is told.
     pub(crate) fn unstoppable(&self) -> Option<&Step> {
         let is_rolling = |(at, step): &(usize, &Step)| {
-            let Some((progress, image)) = self.progress.steps.get(*at).zip(step.image()) else { return false };
+            let Some(progress) = step.image().and(self.progress.steps.get(*at)) else { return false };
             progress.state == StepState::Updating
                 && step.effect.restarts > 1
-                && (image.care.canary.is_none() || progress.hold.is_released())
+                && (step.canary().is_none() || progress.hold.is_released())
         };
         self.plan?.active().find(is_rolling).map(|(_, step)| step)
     }
@@ -177,7 +177,9 @@ impl ShownChange<'_> {
 
     /// Returns whether the change has a step that only a newer pinnace knows.
     pub(crate) fn is_newer(&self) -> bool {
-        self.plan.is_some_and(Plan::has_unknown_step)
+        self.entry.is_some_and(|entry| {
+            entry.record.as_ref().is_some_and(|record| entry.slot.resumable_policy(record).is_none())
+        })
     }
 
     /// Returns whether the change is running in this console.
@@ -234,9 +236,8 @@ pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> boo
     match order {
         _ if shown.is_newer() => false,
         OperatorCommand::KeepAsIs if shown.progress.held().is_some() && shown.edited.is_empty() => false,
-        OperatorCommand::Continue => !describe(order, shown).contains("end the change"),
-        OperatorCommand::RollBack => {
-            !shown.plan.is_some_and(Plan::is_irreversible) && !describe(order, shown).contains("end the change")
+        OperatorCommand::Continue | OperatorCommand::RollBack => {
+            context(shown).is_none_or(|context| has_effect(order, context))
         }
         _ => true,
     }
@@ -244,19 +245,24 @@ pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> boo
 
 /// Describes what an order would do. The text names images, never directions (forward, back).
 pub fn describe(order: OperatorCommand, shown: &ShownChange<'_>) -> String {
-    let Some(plan) = shown.plan else {
+    let Some(context) = context(shown) else {
         return match order {
             OperatorCommand::Continue => "finish the change".to_owned(),
             OperatorCommand::RollBack => "roll back what it changed".to_owned(),
             _ => "keep every service as is, and end the change".to_owned(),
         };
     };
+    offer(order, context)
+}
+
+fn context<'a>(shown: &'a ShownChange<'_>) -> Option<CommandContext<'a>> {
+    let plan = shown.plan?;
     let past = match shown.progress.asking {
         Some(Question::Stuck { unit }) if !shown.is_left_open() => Some(unit),
         _ => None,
     };
     let ShownChange { progress, history, offset, edited, contradicted, .. } = shown;
-    offer(order, CommandContext { plan, progress, history, edited, contradicted, past, asks: true, offset: *offset })
+    Some(CommandContext { plan, progress, history, edited, contradicted, past, asks: true, offset: *offset })
 }
 
 /// The actions that only this screen has, without cursor movement.
@@ -457,7 +463,7 @@ impl Screen for ChangeScreenState {
         // Whoever carries a change out compares its tasks; nobody does for one that a verb left held.
         let held = |seen: ShownChange<'_>| {
             let at = seen.progress.held().filter(|at| seen.progress.steps[*at].comparison.is_none())?;
-            Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.image()?.comparison_query()))
+            Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.comparison_query()?))
         };
         let record = entry.map(|entry| FactQuery::Record(entry.slot.change.clone()));
         record.into_iter().chain(shown(model, self).and_then(held)).collect()
@@ -527,7 +533,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         (_, true) => "Take this change over?".to_owned(),
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
         _ if order == OperatorCommand::RollBack => "Roll this change back?".to_owned(),
-        (Some(Put::Failed { unit } | Put::Superseded { unit } | Put::Stuck { unit }), _) => {
+        (Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }), _) => {
             let unit = seen.plan.and_then(|plan| plan.steps.get(*unit)).map(Step::short_name).unwrap_or_default();
             format!("Continue past {unit}?")
         }
@@ -708,7 +714,8 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
     if let Some(Problem { why, hint }) = &step.failure {
         lines.extend([format!("failed   {}", clean(why)), format!("hint     {}", clean(hint))]);
     }
-    for (name, text) in [("engine", &step.update), ("pending", &step.waits)] {
+    let wait = step.wait.as_ref().map(ToString::to_string).unwrap_or_default();
+    for (name, text) in [("engine", &step.update), ("pending", &wait)] {
         if !text.is_empty() {
             lines.push(format!("{name:<8} {}", clean(text)));
         }

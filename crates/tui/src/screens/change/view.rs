@@ -18,7 +18,7 @@ use pinnace_core::plan::Plan;
 use std::ops::Range;
 use std::time::Duration;
 
-use pinnace_core::change::{OperatorCommand, Question, stuck};
+use pinnace_core::change::{OperatorCommand, Question};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::{NodeAction, Step, StepAction};
@@ -287,7 +287,9 @@ impl<'a> ChangeView<'a> {
             Question::Failed { unit } | Question::Superseded { unit } => {
                 said(unit).and_then(|unit| unit.failure.clone())
             }
-            Question::Stuck { unit } => said(unit).map(|unit| Problem::new(&unit.waits, stuck(&unit.waits))),
+            Question::Stuck { unit } => {
+                said(unit).and_then(|step| step.wait.as_ref()).map(|wait| Problem::new(wait.to_string(), wait.hint()))
+            }
             Question::RollbackFailed | Question::Stopped | Question::StepPause | Question::Held { .. } => None,
         };
         let edited = match question {

@@ -103,7 +103,7 @@ fn mentions(entry: &TimelineEntry<'_>, word: &str) -> bool {
     let Some(change) = entry.change() else { return false };
     let labels = &change.slot.labels;
     let steps = change.record.iter().flat_map(|record| &record.plan.steps);
-    [labels.group.as_str(), &labels.why, &labels.sum, &change.slot.change].iter().any(|text| is_in(text))
+    [labels.group.as_str(), &labels.why, &labels.summary, &change.slot.change].iter().any(|text| is_in(text))
         || steps
             .into_iter()
             .any(|step| step.name.contains(word) || step.service().is_some_and(|of| of.to.image.contains(word)))
@@ -493,7 +493,7 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
             clean(&order.by)
         ));
     }
-    for (name, text) in [("reason", &labels.why), ("summary", &labels.sum)] {
+    for (name, text) in [("reason", &labels.why), ("summary", &labels.summary)] {
         if !text.is_empty() {
             lines.push(format!("{name:<8} {}", clean(text)));
         }

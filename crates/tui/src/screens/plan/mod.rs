@@ -208,7 +208,7 @@ impl PlanState {
     pub(crate) fn is_delegated(&self) -> bool {
         let plan = &self.shown.plan;
         let is_by_setting = || {
-            plan.steps.iter().any(|step| step.via.is_some())
+            plan.steps.iter().any(|step| step.via().is_some())
                 || plan.findings.iter().any(|one| one.is(Code::ControlPlaneRefuses))
         };
         self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
@@ -218,7 +218,7 @@ impl PlanState {
         self.options
             .care
             .pull_first
-            .unwrap_or_else(|| self.shown.plan.image_updates().any(|placed| placed.image.care.pull.is_some()))
+            .unwrap_or_else(|| self.shown.plan.image_updates().any(|placed| placed.step.pull().is_some()))
     }
 
     fn needs_pauses(&self) -> bool {

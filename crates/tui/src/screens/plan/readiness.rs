@@ -59,7 +59,7 @@ pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, St
 /// Checks whether the chosen step can change places with its neighbour.
 fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let plan = &screen.shown.plan;
-    let why = if plan.steps.iter().any(|step| step.via.is_some() || step.role().is_some()) {
+    let why = if plan.steps.iter().any(|step| step.via().is_some() || step.role().is_some()) {
         "the database decides the order of this plan"
     } else if plan.kind == PlanKind::Nodes {
         "the order of a plan for nodes is fixed"

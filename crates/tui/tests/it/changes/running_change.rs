@@ -63,8 +63,8 @@ fn a_task_on_a_node_that_is_down_neither_runs_nor_stays() {
         since: Some(Time(state.model.now.0 - 3 * 86_400_000)),
         fresh: true,
     };
-    let (tasks, update, waits) = (vec![task("wrk-1"), task("wrk-2")], String::new(), String::new());
-    event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update, waits });
+    let (tasks, update) = (vec![task("wrk-1"), task("wrk-2")], String::new());
+    event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update, wait: None });
     let lines = lines_of(&state);
     let line = |node: &str| lines.iter().find(|line| line.contains("slot 2") && line.contains(node)).unwrap();
     assert!(line("wrk-1").contains("stays") && line("wrk-1").contains("running"), "{lines:#?}");
@@ -724,7 +724,7 @@ fn a_task_that_the_update_never_reached_is_not_called_new() {
         fresh: true,
     };
     let tasks = vec![task(1, 0), task(2, 48)];
-    event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update: String::new(), waits: String::new() });
+    event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update: String::new(), wait: None });
     let text = lines_of(&state).join("\n");
     assert!(text.contains("new    slot 1") && text.contains("stays  slot 2"), "{text}");
 }

@@ -153,8 +153,8 @@ fn the_bar_of_a_change_follows_its_tasks_and_goes_with_them() {
     assert_eq!(percentage(&state), 10, "as for a canary: not all new tasks run");
     let runs =
         serde_json::json!({ "id": "t", "slot": 1, "node": "mgr-2", "state": "running", "fresh": true, "error": "" });
-    let (tasks, update, waits) = (vec![serde_json::from_value(runs).unwrap()], String::new(), String::new());
-    scenario::event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update, waits });
+    let (tasks, update) = (vec![serde_json::from_value(runs).unwrap()], String::new());
+    scenario::event(&mut state, ChangeEventKind::Tasks { unit: 1, tasks, update, wait: None });
     assert_eq!(percentage(&state), 90);
     scenario::event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RollingBack });
     scenario::event(&mut state, phase(StepPhase::Check, Direction::Back));

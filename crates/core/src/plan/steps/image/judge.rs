@@ -6,14 +6,15 @@
 
 use std::time::Duration;
 
-use crate::change::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, overtaken, waiting};
+use crate::change::{EditedFieldsState, OTHER_REVISION, ServiceObservation, Verdict, Wait, overtaken};
 use crate::journal::Direction;
 use crate::plan::check::rollout_end::{LATE, watch_time};
-use crate::swarm::{FailureAction, Node, Task, TaskState, UpdateState};
-use crate::time::span;
+use crate::swarm::{FailureAction, Task, TaskState, UpdateState};
+use crate::text::problem::Problem;
 
 /// The time that the engine may take, under load too, to report an update state after an update.
 const SILENT: Duration = Duration::from_secs(3);
+const STILL_NEW: &str = "the engine ended its rollback, but the new image is still in the spec";
 
 /// Judges the rollout of a step from one observation.
 pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
@@ -29,11 +30,10 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Verdict {
             let what = format!("another client rolled it back to {} (`docker service rollback`)", service.image());
             Verdict::Superseded { what }
         }
-        _ if state == Some(&UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
+        _ if state == Some(&UpdateState::RollbackStarted) => Verdict::Pending(Wait::EngineRollsBack),
         EditedFieldsState::Origin if rolls => {
             let ended = look.failure().or_else(|| look.interrupted().chain(look.completed()).next());
-            let cause = ended.map_or_else(|| look.message(), |task| look.describe(task));
-            Verdict::RolledBackByEngine { why: format!("{cause}; the engine rolled it back") }
+            Verdict::RolledBackByEngine(ended.map_or_else(|| look.message(), |task| look.describe(task)))
         }
         _ if look.restores && service.image() == look.target => Verdict::Superseded { what: OTHER_REVISION.to_owned() },
         EditedFieldsState::Origin => Verdict::Superseded {
@@ -49,9 +49,9 @@ pub fn assess_canary(look: &ServiceObservation<'_>, tasks: u64) -> Verdict {
     let wanted = look.wanted().map_or(tasks, |wanted| wanted.min(tasks));
     match look.failure() {
         _ if look.spot != EditedFieldsState::Target || !look.service.is_held() => assess_image(look),
-        Some(task) => Verdict::Failed { why: look.describe(task) },
-        None if look.has_task_coming() => look.missing(up, wanted.max(up + 1)),
-        None if up < wanted => waiting(&format!("{up} of {wanted} first tasks run"), false),
+        Some(task) => Verdict::failed(look.describe(task)),
+        None if look.has_task_coming() => Verdict::Pending(look.missing(up, wanted.max(up + 1))),
+        None if up < wanted => Verdict::Pending(Wait::FirstTasks { up, wanted }),
         None => Verdict::Converged,
     }
 }
@@ -66,104 +66,90 @@ fn at_goal(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdic
         };
     let lying = state == Some(&UpdateState::RollbackCompleted) && look.direction == Direction::Forward;
     if let Some(task) = look.failure() {
-        let why = look.describe(task);
+        let cause = look.describe(task);
         if stops {
-            return waiting(&format!("a new task failed ({why}); waiting for the engine to roll it back"), false);
+            return Verdict::Pending(Wait::EngineWillRollBack { failure: cause.why });
         }
-        let still = if lying { "; the engine ended its rollback, but the new image is still in the spec" } else { "" };
-        return Verdict::Failed { why: format!("{why}{still}") };
+        return Verdict::Failed { cause, sequel: lying.then_some(STILL_NEW) };
     }
     match state {
         Some(UpdateState::Paused | UpdateState::RollbackPaused) if !look.has_run_to_its_end() => {
-            let is_named = |task: &&Task| look.message().contains(&task.id);
+            let is_named = |task: &&Task| look.message().why.contains(&task.id);
             match (look.interrupted().find(is_named), look.completed().find(is_named)) {
-                (Some(task), _) => paused_without_fault(look, &look.describe(task)),
+                (Some(task), _) => paused_without_fault(look, look.describe(task)),
                 (None, Some(task)) => paused_by_its_end(look, task),
-                (None, None) => Verdict::Failed { why: look.message() },
+                (None, None) => Verdict::failed(look.message()),
             }
         }
-        Some(UpdateState::RollbackStarted) => waiting("the engine is rolling it back", false),
+        Some(UpdateState::RollbackStarted) => Verdict::Pending(Wait::EngineRollsBack),
         Some(UpdateState::RollbackCompleted) if lying && look.since.is_none() => {
-            Verdict::Failed { why: "the engine ended its rollback, but the new image is still in the spec".to_owned() }
+            Verdict::failed(Problem { why: STILL_NEW.to_owned(), ..look.message() })
         }
-        _ => arrived(look, state),
+        _ => outstanding(look, state).map_or(Verdict::Converged, Verdict::Pending),
     }
 }
 
-/// Judges an update that the engine paused for a reason, `why`, that is no fault of the target. The engine ignores a write of the
+/// Judges an update that the engine paused for a cause that is no fault of the target. The engine ignores a write of the
 /// same spec until the tasks it has made run and their monitor period is over (seen on 28.5).
-fn paused_without_fault(look: &ServiceObservation<'_>, why: &str) -> Verdict {
+fn paused_without_fault(look: &ServiceObservation<'_>, cause: Problem) -> Verdict {
     let starts = |task: &Task| {
         look.is_fresh(task) && task.desired <= TaskState::Running && !matches!(task.state, TaskState::Running)
     };
     let policy = &look.service.policy;
     if look.tasks.iter().any(starts) || look.steady < policy.monitor + policy.delay + LATE {
-        return waiting(&format!("{why}; the engine paused the rollout, and pinnace will continue it"), false);
+        return Verdict::Pending(Wait::PausedWithoutFault { cause: cause.why });
     }
-    Verdict::PausedWithoutFault { why: why.to_owned() }
+    Verdict::PausedWithoutFault(cause)
 }
 
-/// Judges a step without a failed task. It has converged when all desired tasks are new and run on
+/// Returns what a step without a failed task waits for. It has converged when all desired tasks are new and run on
 /// responding nodes, no old task is left, and the engine has finished.
-fn arrived(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Verdict {
-    let (wanted, up) = match look.wanted() {
-        Ok(wanted) => (wanted, look.up().len() as u64),
-        Err(why) => return waiting(&why, true),
-    };
+fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Option<Wait> {
+    let Some(wanted) = look.wanted() else { return Some(Wait::NoNodeTakesTasks) };
+    let up = look.up().len() as u64;
     if up < wanted {
-        return look.missing(up, wanted);
+        return Some(look.missing(up, wanted));
     }
     if let Some(old) = look.old() {
-        let node = look.node(old);
-        let takes = node.is_some_and(Node::takes_tasks);
-        let name = look.host(old);
-        return match node {
-            Some(node) if !takes => waiting(
-                &format!(
-                    "{name} ({}, {}) accepts no new tasks, and still has the old one",
-                    node.state, node.availability
-                ),
-                true,
-            ),
-            _ => waiting(&format!("the new tasks run; waiting for the old task on {name} to stop"), false),
-        };
+        let host = look.host(old);
+        return Some(match look.node(old) {
+            Some(node) if !node.takes_tasks() => {
+                Wait::OldTaskKept { host, state: node.state.clone(), availability: node.availability.clone() }
+            }
+            _ => Wait::OldTaskStops { host },
+        });
     }
-    if let Some(host) = look.second_server() {
-        return waiting(&format!("two servers run on one database; waiting for the old task on {host} to stop"), false);
+    if state != Some(&UpdateState::Updating) {
+        return None;
     }
-    let (policy, is_updating) = (&look.service.policy, state == Some(&UpdateState::Updating));
+    let policy = &look.service.policy;
     // The engine judges a task of the last batch that ended only after the delay.
     let may_roll_back = policy.on_failure == FailureAction::Rollback
         && !policy.delay.is_zero()
         && look.completed().chain(look.interrupted()).next().is_some();
-    if is_updating && may_roll_back && look.steady < policy.monitor + policy.delay + LATE {
-        return waiting(
-            &format!("a task has ended; the engine judges it after the update delay ({})", span(policy.delay)),
-            false,
-        );
+    if may_roll_back && look.steady < policy.monitor + policy.delay + LATE {
+        return Some(Wait::JudgedAfterDelay(policy.delay));
     }
-    if is_updating && look.steady < watch_time(policy) {
-        return waiting("all tasks run; the engine's monitor period is not over yet", false);
-    }
-    Verdict::Converged
+    (look.steady < watch_time(policy)).then_some(Wait::MonitorPeriod)
 }
 
 /// Judges an update that the engine paused because `task` completed, while other slots have not run the target yet.
 fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Verdict {
-    let why = look.describe(task);
+    let cause = look.describe(task);
     // A continued rollback of the engine is an update, which it would roll back.
     let must_stay = look.service.policy.on_failure == FailureAction::Rollback && !look.has_task_coming();
     // Old tasks that still run may be servers, which would all end.
     if look.old().is_some() || must_stay {
-        return Verdict::Failed { why: format!("{why}; the engine paused the rollout") };
+        return Verdict::Failed { cause, sequel: Some("the engine paused the rollout") };
     }
-    paused_without_fault(look, &why)
+    paused_without_fault(look, cause)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::sample;
+    use crate::swarm::Node;
     use crate::swarm::{Availability, NodeState, RestartCondition, Service, ServiceMode, UpdateStatus};
     use crate::time::Time;
 
@@ -229,14 +215,16 @@ mod tests {
 
         fn waits(&self) -> (String, bool) {
             match self.verdict() {
-                Verdict::Pending { waits, stuck } => (waits, stuck),
+                Verdict::Pending(wait) => (wait.to_string(), wait.is_stuck()),
                 other => panic!("{other:?}"),
             }
         }
 
         fn fails(&self) -> String {
             match self.verdict() {
-                Verdict::Failed { why } => why,
+                Verdict::Failed { cause, sequel } => {
+                    sequel.map_or(cause.why.clone(), |sequel| format!("{}; {sequel}", cause.why))
+                }
                 other => panic!("{other:?}"),
             }
         }
@@ -351,9 +339,7 @@ mod tests {
         let gone = auto(Some(UpdateState::RollbackStarted), failed()).at(EditedFieldsState::Origin, OLD);
         assert_eq!(gone.waits().0, "the engine is rolling it back");
         let back = auto(Some(UpdateState::RollbackCompleted), failed()).at(EditedFieldsState::Origin, OLD);
-        assert!(
-            matches!(back.verdict(), Verdict::RolledBackByEngine { why } if why.starts_with("failed on a") && why.ends_with("the engine rolled it back"))
-        );
+        assert!(matches!(back.verdict(), Verdict::RolledBackByEngine(cause) if cause.why.starts_with("failed on a")));
         let lying = auto(Some(UpdateState::RollbackCompleted), failed());
         assert!(lying.fails().contains("the new image is still in the spec"));
         let lying = auto(Some(UpdateState::RollbackCompleted), Vec::new()).with(|scene| scene.since = None);

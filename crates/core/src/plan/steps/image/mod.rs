@@ -1,6 +1,5 @@
 //! The step that gives a service an image: an update, a rollback or a redeploy.
 
-pub mod care;
 pub mod judge;
 pub(crate) mod notes;
 pub(crate) mod other_causes;
@@ -15,9 +14,10 @@ use serde::{Deserialize, Serialize};
 use self::pace::{Pace, PaceMeans};
 use super::revision::{Restore, StepParts};
 use super::{
-    CandidateNode, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step, StepAction,
-    StepKind, StepService, Target, Values,
+    CandidateNode, DelegatedStep, Describe, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage,
+    Step, StepAction, StepKind, StepService, Target, Values,
 };
+use crate::change::ComparisonQuery;
 use crate::image::digest_of;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
@@ -55,7 +55,8 @@ pub struct ImageStep {
     pub parts: Option<Box<StepParts>>,
     /// The pace of a rollback; `None` if the step goes by the service's update policy.
     pub pace: Option<Pace>,
-    pub care: Box<care::Care>,
+    /// Whether the new tasks have a health check; `None` if that is not known.
+    pub health_check: Option<bool>,
 }
 
 /// The source of the registry credentials for an update.
@@ -72,16 +73,6 @@ pub enum CredentialOrigin {
 }
 
 impl ImageStep {
-    /// Returns what is needed to compare its tasks in a hold.
-    pub fn comparison_query(&self) -> crate::change::ComparisonQuery {
-        crate::change::ComparisonQuery {
-            service: self.service.clone(),
-            canaries: self.care.canary.map_or(0, |canary| canary.tasks),
-            has_health_check: self.care.health_check,
-            has_probe: self.care.probe.is_some(),
-        }
-    }
-
     /// Returns whether a service still has the hold of this step, and no other client's deploy.
     pub fn holds(&self, service: &crate::swarm::Service) -> bool {
         service.is_held() && service.image() == self.to.image
@@ -104,7 +95,7 @@ impl ImageStep {
             changes_data: false,
             parts: None,
             pace: None,
-            care: Box::default(),
+            health_check: None,
         }
     }
 
@@ -121,16 +112,6 @@ impl ImageStep {
     /// Returns whether a program that knows only formats 1 and 2 would do something else with the step.
     pub(crate) fn needs_format_3(&self) -> bool {
         self.restore().is_some() || self.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy || pace.together)
-    }
-
-    /// Returns whether the step may write a field besides its edits; `goes_back` is set if it may have been taken back.
-    pub(crate) fn may_write(&self, path: &str, goes_back: bool) -> bool {
-        let is_paced =
-            goes_back || self.care.canary.is_some() || self.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy);
-        let restores =
-            |parts: &StepParts| path.starts_with(TEMPLATE) || parts.others(true).any(|part| part.key.path == path);
-        (path == UPDATE_POLICY && is_paced)
-            || self.parts.as_deref().is_some_and(|parts| parts.restore.is_some() && restores(parts))
     }
 
     /// Returns the image that the service gets in a direction.
@@ -230,12 +211,40 @@ impl Describe for ImageStep {
 impl Step {
     /// Returns the data of a step about an image.
     pub fn image(&self) -> Option<&ImageStep> {
-        if let StepKind::Image(image) = &self.kind { Some(image) } else { None }
+        match &self.kind {
+            StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Some(image),
+            _ => None,
+        }
     }
 
-    /// Returns the data of a step about an image, to change it.
-    pub(crate) fn image_mut(&mut self) -> Option<&mut ImageStep> {
-        if let StepKind::Image(image) = &mut self.kind { Some(image) } else { None }
+    pub fn image_mut(&mut self) -> Option<&mut ImageStep> {
+        match &mut self.kind {
+            StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Some(image),
+            _ => None,
+        }
+    }
+
+    /// Returns what is needed to compare its tasks in a hold.
+    pub fn comparison_query(&self) -> Option<ComparisonQuery> {
+        let image = self.image()?;
+        Some(ComparisonQuery {
+            service: image.service.clone(),
+            canaries: self.canary()?.tasks,
+            has_health_check: image.health_check,
+            has_probe: self.probe().is_some(),
+        })
+    }
+
+    /// Returns whether the step may write a field besides its edits; `goes_back` is set if it may have been taken back.
+    pub(crate) fn may_write(&self, path: &str, goes_back: bool) -> bool {
+        let Some(image) = self.image() else { return false };
+        let is_paced =
+            goes_back || self.canary().is_some() || image.pace.is_some_and(|pace| pace.by != PaceMeans::UpdatePolicy);
+        let is_restored = image.parts.as_deref().is_some_and(|parts| {
+            parts.restore.is_some()
+                && (path.starts_with(TEMPLATE) || parts.others(true).any(|part| part.key.path == path))
+        });
+        (path == UPDATE_POLICY && is_paced) || is_restored
     }
 
     /// Returns whether the step is posted with the others of which this is true, and watched with them.

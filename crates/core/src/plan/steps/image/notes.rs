@@ -37,15 +37,15 @@ impl Planner<'_> {
             image.changes_data = jumps && !image.keeps_image();
             let image = image.clone();
             let Some(service) = self.world.services.get(&image.service) else { continue };
-            if step.via.is_none() {
+            if step.via().is_none() {
                 self.note_rollout(step, &image, service);
                 self.note_undo(step, service, others_follow);
             }
             if let Err(why) = self.pull(step, service) {
                 step.remark(Remark::fact(format!("the image is not pulled first: {why}")));
             }
-            if !is_rollback && image.care.canary.is_none() && !image.keeps_image() {
-                step.remarks.extend(unchecked_risk(service, step.effect.restarts, image.care.health_check));
+            if !is_rollback && step.canary().is_none() && !image.keeps_image() {
+                step.remarks.extend(unchecked_risk(service, step.effect.restarts, image.health_check));
             }
             // The rollback of a rollback is never automatic.
             if !is_rollback && others_follow && image.why_kept().is_some() {
@@ -86,7 +86,7 @@ impl Planner<'_> {
         match end {
             Some(end) => step.remark(Remark::fact(end)),
             // The engine's rollback is off during a hold.
-            None if image.care.canary.is_some() && service.policy.on_failure == FailureAction::Rollback => {}
+            None if step.canary().is_some() && service.policy.on_failure == FailureAction::Rollback => {}
             None => step.notes.extend(policy_note(subject, effect.restarts)),
         }
         if let Some(note) = self.order_note(service, by_policy) {

@@ -5,13 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::change::{EditedFieldsState, TaskLine, Verdict, node_overtaken};
+use crate::change::{EditedFieldsState, NAMED, Successor, TaskLine, Verdict, Wait, node_overtaken};
 use crate::journal::Direction;
 use crate::plan::{NodeAction, NodeStep, TaskFate, TaskForecast};
 use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState};
-use crate::text::name_list::{join_names, plural};
-use crate::time::age;
+use crate::text::name_list::join_names;
 
 /// One observation of a step's node, with the context to judge it.
 #[derive(Clone, Copy, Debug)]
@@ -33,48 +32,44 @@ pub struct NodeObservation<'a> {
     pub moved: &'a [Task],
 }
 
-/// The most tasks or services that a text names.
-const NAMED: usize = 3;
-
 /// Judges a step that changes a node from one observation.
 pub fn assess_node(look: &NodeObservation<'_>) -> Verdict {
     if look.spot != EditedFieldsState::Target {
         return Verdict::Superseded { what: node_overtaken(look.node) };
     }
-    let waiting = |waits: String, stuck| Verdict::Pending { waits, stuck };
     match look.action() {
-        Some(NodeAction::Promote) if !look.node.is_reachable_manager() => {
-            waiting("the other managers do not reach it yet".to_owned(), false)
-        }
-        Some(NodeAction::Demote) if look.node.reachability.is_some() => {
-            waiting("the managers still count it as one of them".to_owned(), false)
-        }
-        _ if !look.is_drain() => Verdict::Converged,
-        _ => match (look.leaving().len(), look.missing().first()) {
-            (0, None) => Verdict::Converged,
-            (0, Some((forecast, successor))) => {
-                let (why, stuck) = look.explain(*successor);
-                let missing = look.missing();
-                let (count, all) = (missing.len(), look.expected().count());
-                let mut others: Vec<&str> = missing.iter().map(|(other, _)| other.service.as_str()).collect();
-                others.retain(|other| *other != forecast.service);
-                others.sort_unstable();
-                others.dedup();
-                let others = match others.as_slice() {
-                    [] => String::new(),
-                    others => format!("; not running yet either: {}", join_names(others, NAMED)),
-                };
-                let running = all - count;
-                let is_empty = look.node.state == NodeState::Ready && !look.on_it.iter().any(Task::is_on_its_node);
-                let empty = if is_empty { "the node is empty; " } else { "" };
-                waiting(
-                    format!("{empty}{running} of {all} moved tasks run; {}: {why}{others}", forecast.service),
-                    stuck,
-                )
-            }
-            (count, _) => waiting(look.stopping(count), false),
-        },
+        Some(NodeAction::Promote) if !look.node.is_reachable_manager() => return Verdict::Pending(Wait::Promotion),
+        Some(NodeAction::Demote) if look.node.reachability.is_some() => return Verdict::Pending(Wait::Demotion),
+        _ if !look.is_drain() => return Verdict::Converged,
+        _ => {}
     }
+    let leaving = look.leaving();
+    if !leaving.is_empty() {
+        let grace = leaving.iter().filter_map(|task| Some(look.services.get(task.service.as_str())?.stop_grace)).max();
+        return Verdict::Pending(Wait::Leaving { tasks: leaving.len(), services: look.services_of(&leaving), grace });
+    }
+    let missing = look.missing();
+    let Some((forecast, successor)) = missing.first() else { return Verdict::Converged };
+    let mut others: BTreeSet<String> = missing.iter().map(|(other, _)| other.service.clone()).collect();
+    others.remove(&forecast.service);
+    let wanted = look.expected().count();
+    Verdict::Pending(Wait::Moved {
+        is_empty: look.node.state == NodeState::Ready && !look.on_it.iter().any(Task::is_on_its_node),
+        up: wanted - missing.len(),
+        wanted,
+        service: forecast.service.clone(),
+        successor: match successor {
+            None => Successor::NotCreated,
+            Some(task) if task.failed() => {
+                Successor::Fails { state: task.state.clone(), error: task.error.to_string() }
+            }
+            Some(task) if !task.error.is_empty() => Successor::Unplaced { error: task.error.to_string() },
+            Some(task) => {
+                Successor::In { state: task.state.clone(), host: look.host(task).unwrap_or("no node").into() }
+            }
+        },
+        others: others.into_iter().collect(),
+    })
 }
 
 impl<'a> NodeObservation<'a> {
@@ -168,32 +163,9 @@ impl<'a> NodeObservation<'a> {
         Some(&self.nodes.get(task.node.as_ref()?)?.hostname)
     }
 
-    fn explain(&self, successor: Option<&Task>) -> (String, bool) {
-        let Some(task) = successor else { return ("its successor is not created yet".to_owned(), false) };
-        let host = self.host(task).unwrap_or("no node");
-        match &task.state {
-            // Each try may fail on another node, and that is no progress.
-            state if task.failed() => (format!("its successors end as {state}: {}", task.error), true),
-            _ if !task.error.is_empty() => (format!("not planned: {}", task.error), true),
-            TaskState::Preparing => (format!("{host} is pulling its image"), false),
-            state => (format!("its successor is {state} on {host}"), false),
-        }
-    }
-
-    fn stopping(&self, count: usize) -> String {
-        let grace =
-            self.leaving().iter().filter_map(|task| Some(self.services.get(task.service.as_str())?.stop_grace)).max();
-        let grace = grace.map(|grace| format!(", within {}", age(grace))).unwrap_or_default();
-        let verb = if count == 1 { "stops" } else { "stop" };
-        format!("{count} {} still {verb} on it: {}{grace}", plural(count, "task"), self.named(&self.leaving()))
-    }
-
-    /// Names the services of some tasks, each once.
-    fn named(&self, tasks: &[&Task]) -> String {
-        let mut names: Vec<&str> = tasks.iter().map(|task| self.service_name(task)).collect();
-        names.sort_unstable();
-        names.dedup();
-        join_names(&names, NAMED)
+    fn services_of(&self, tasks: &[&Task]) -> Vec<String> {
+        let names: BTreeSet<&str> = tasks.iter().map(|task| self.service_name(task)).collect();
+        names.into_iter().map(str::to_owned).collect()
     }
 
     fn service_name(&self, task: &'a Task) -> &'a str {
@@ -213,7 +185,7 @@ impl<'a> NodeObservation<'a> {
         let jobs: Vec<&Task> = self.on_it.iter().filter(runs_on).collect();
         let but = match jobs.len() {
             0 => String::new(),
-            count => format!(" but {count} of jobs, which run on: {}", self.named(&jobs)),
+            count => format!(" but {count} of jobs, which run on: {}", join_names(&self.services_of(&jobs), NAMED)),
         };
         format!("no task of the swarm is left on it{but}; {OUTSIDE}")
     }
@@ -364,9 +336,12 @@ mod tests {
                 )),
             ),
         ] {
-            let wanted =
-                wanted.map_or(Verdict::Converged, |(waits, stuck)| Verdict::Pending { waits: waits.into(), stuck });
-            assert_eq!(judged("drain", &tasks), wanted);
+            match (judged("drain", &tasks), wanted) {
+                (Verdict::Pending(wait), Some(wanted)) => {
+                    assert_eq!((wait.to_string().as_str(), wait.is_stuck()), wanted);
+                }
+                other => assert_eq!(other, (Verdict::Converged, None)),
+            }
         }
         assert_eq!(judged("pause", &[("api", 1, "a", Running, Running, "")]), Verdict::Converged);
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::change::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, replicas_set, waiting};
+use crate::change::{EditedFieldsState, ReplicaChange, ServiceObservation, Verdict, Wait, replicas_set};
 use crate::swarm::{Task, TaskState};
 
 /// Judges a step that sets the number of replicas.
@@ -17,32 +17,30 @@ pub fn assess_scale(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -
 /// Judges the new tasks: they have to run. Those that ran before are not waited for.
 fn starts(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
     if let Some(task) = look.failure() {
-        return Verdict::Failed { why: look.describe(task) };
+        return Verdict::failed(look.describe(task));
     }
     let (up, wanted) = (look.up().len() as u64, scaling.to - scaling.from);
     // An older task may have taken a slot that was free before, so the whole number counts too.
-    if up >= wanted || running(look) >= scaling.to { Verdict::Converged } else { look.missing(up, wanted) }
+    if up >= wanted || running(look) >= scaling.to {
+        Verdict::Converged
+    } else {
+        Verdict::Pending(look.missing(up, wanted))
+    }
 }
 
 /// Judges the tasks that have to end.
 fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Verdict {
     let wanted = look.tasks.iter().filter(|task| task.desired <= TaskState::Running).filter_map(|task| task.slot);
     if wanted.collect::<BTreeSet<u64>>().len() as u64 > scaling.to {
-        return waiting("the engine has not chosen yet which tasks end", false);
+        return Verdict::Pending(Wait::EndsNotChosen);
     }
     let mut ending = look.tasks.iter().filter(|task| task.desired == TaskState::Remove && !task.state.is_over());
     let Some(first) = ending.next() else { return Verdict::Converged };
-    let more = match ending.count() {
-        0 => String::new(),
-        more => format!(", and for {more} more"),
-    };
-    let host = look.host(first);
+    let more = ending.count();
     if first.node.is_some() && !look.is_heard(first) {
-        let state = look.node(first).map_or("gone", |node| node.state.as_str());
-        let text = format!("a task is on {host}, which does not respond ({state}): it may still run there{more}");
-        return waiting(&text, true);
+        return Verdict::Pending(Wait::EndingUnheard { node: look.silent_node(first), more });
     }
-    waiting(&format!("waiting for the task on {host} to stop{more}"), false)
+    Verdict::Pending(Wait::Ending { host: look.host(first), more })
 }
 
 /// Counts the slots with a running task on a node that responds.
@@ -103,7 +101,7 @@ mod tests {
 
     fn waits(verdict: &Verdict) -> (&str, bool) {
         match verdict {
-            Verdict::Pending { waits, stuck } => (waits, *stuck),
+            Verdict::Pending(wait) => (wait.to_string().leak(), wait.is_stuck()),
             other => panic!("{other:?}"),
         }
     }
@@ -122,7 +120,7 @@ mod tests {
         let pending = up(&[(2, Running, Running, 20), (3, Pending, Running, 10)]);
         assert_eq!(waits(&pending), ("1 of 2 tasks run as planned; the next has no node yet (pending)", true));
         let failed = up(&[(2, Running, Running, 20), (3, Failed, Shutdown, 10)]);
-        assert!(matches!(failed, Verdict::Failed { why } if why.starts_with("failed on a")));
+        assert!(matches!(failed, Verdict::Failed { cause, .. } if cause.why.starts_with("failed on a")));
         // A present task that fails meanwhile is nothing that scaling did, and may be why it is scaled.
         let overloaded = [(1, Failed, Shutdown, 5), (1, Starting, Running, 1), (2, Running, Running, 20)];
         assert_eq!(verdict((1, 2), &overloaded, same), Verdict::Converged);

@@ -363,7 +363,7 @@ mod tests {
             by: "root".into(),
             why: String::new(),
             at: Some(sample::NOW),
-            sum: String::new(),
+            summary: String::new(),
             home: String::new(),
             extra: BTreeMap::new(),
         };

@@ -8,5 +8,5 @@ mod survey;
 pub use answers::{LogLine, Reply, Seen, survey};
 pub use discovery::{Access, LABEL, MemberService};
 pub(crate) use discovery::{Doubt, doubts, may_be_member, members};
-pub use rules::{Gate, MemberRule, PlannedRole, Situation, Way};
+pub use rules::{MemberCheck, MemberRule, PlannedRole, Situation, Way};
 pub use survey::{Member, MemberState, PatroniCluster, Source, Survey};

@@ -107,7 +107,7 @@ pub enum Way {
 
 /// The judgement of a member that was restarted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Gate {
+pub enum MemberCheck {
     /// What was proven.
     Passed(&'static str),
     /// What is missing, and what helps if it stays so.
@@ -215,9 +215,9 @@ impl PatroniCluster {
 
     /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
     /// showed just before. Health endpoints and equal timelines prove neither.
-    pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> Gate {
+    pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
         let logs = "`l` (`pinnace logs`) shows what its server says";
-        let waits = |why: &str, hint: &str| Gate::Waits(Problem::new(why, hint));
+        let waits = |why: &str, hint: &str| MemberCheck::Waits(Problem::new(why, hint));
         let Some(member) = self.member(service).filter(|member| member.position.is_some()) else {
             let is_down = self.member(service).is_some_and(|member| member.state == MemberState::Down);
             return waits(if is_down { "PostgreSQL does not run" } else { "its Patroni does not answer" }, logs);
@@ -225,8 +225,10 @@ impl PatroniCluster {
         let Some(primary) = self.primary() else { return waits("the cluster has no primary that answers", logs) };
         let mark = mark.into_iter().chain(primary.position).min();
         match member.streams {
-            _ if member.is_primary() => Gate::Passed("runs as the primary"),
-            Some(true) if mark.is_some() && member.position >= mark => Gate::Passed("streams, and has caught up"),
+            _ if member.is_primary() => MemberCheck::Passed("runs as the primary"),
+            Some(true) if mark.is_some() && member.position >= mark => {
+                MemberCheck::Passed("streams, and has caught up")
+            }
             Some(true) => waits(&format!("it is {} behind the primary", size(member.lag.unwrap_or(0))), logs),
             _ if member.has_diverged => waits("it has diverged from the primary", &self.reinit(member)),
             _ => {

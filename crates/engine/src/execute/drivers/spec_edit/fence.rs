@@ -9,9 +9,8 @@ use std::time::Duration;
 
 use super::{RETRY, Revision, SpecEditor, read};
 use crate::docker::Docker;
-use crate::execute::drivers::Turn;
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::EditedFieldsState;
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::plan::EditedObject;

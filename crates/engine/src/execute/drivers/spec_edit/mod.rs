@@ -2,7 +2,7 @@
 //! index, read again, and repeat until the result is known; then watch it take effect.
 
 mod fence;
-pub(super) mod watch;
+pub(crate) mod watch;
 
 use std::collections::BTreeSet;
 use std::future::ready;
@@ -11,11 +11,11 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, FutureExt as _};
 
 use self::watch::{Posted, Watch, WatchEnd, converge};
-use super::members::Clearance;
-use super::{Driver, Turn};
+use super::Driver;
 use crate::docker::{Docker, DockerError, PacedUpdate, SourceSpec, SpecEditState, UpdateCredentials};
+use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{ChangeEventKind, EditedFieldsState, StepPhase, has_target};
 use pinnace_core::journal::{Direction, StepState, TemporaryPolicy, UpdateIntent};
 use pinnace_core::plan::{EditedObject, SpecEdit, Step};
@@ -23,14 +23,14 @@ use pinnace_core::swarm::UntouchedHash;
 use pinnace_core::text::problem::Problem;
 
 /// The interval between two reads of an object whose update has an unknown result.
-pub(super) const RETRY: Duration = Duration::from_millis(300);
+pub(crate) const RETRY: Duration = Duration::from_millis(300);
 /// The maximum number of attempts of an update that the engine neither accepts nor finally refuses.
-pub(super) const TRIES: u32 = 60;
+pub(crate) const TRIES: u32 = 60;
 /// The time after which a hanging update is reported: the engine answers reads within a second even then.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// A service or a node at one version, read for an update.
-pub(super) trait Revision: Sized + Send + Sync {
+pub(crate) trait Revision: Sized + Send + Sync {
     type Id: Sync;
     /// The word for such an object.
     const NOUN: &str;
@@ -91,7 +91,7 @@ pub(super) trait Revision: Sized + Send + Sync {
 }
 
 /// What a kind of step adds to the protocol.
-pub(super) trait SpecEditor: Sync {
+pub(crate) trait SpecEditor: Sync {
     type Revision: Revision;
     /// What its watch remembers between two readings.
     type Memory: Send + Sync;
@@ -174,7 +174,7 @@ pub(super) trait SpecEditor: Sync {
 }
 
 /// The preparation of a step's POST, done once.
-pub(super) struct Preparation {
+pub(crate) struct Preparation {
     /// The credentials for the POST, the same for each attempt.
     pub auth: UpdateCredentials,
     /// The ids of the service's tasks before the update.
@@ -191,16 +191,21 @@ impl Preparation {
     }
 }
 
-/// The state of an object after the attempts to post a step's edits.
 enum UpdateResult {
     /// The spec has the wanted values; with the tasks from before the update, if we posted it.
     Applied(Option<BTreeSet<String>>),
-    /// Another client changed or removed the object.
-    Superseded(Problem),
-    /// The update cannot start, or the engine refuses it finally; nothing was changed.
-    Refused(Problem),
-    /// Nothing was posted: the change stops and asks first.
-    Stopped,
+    /// Nothing was changed.
+    NotPosted(WatchEnd),
+}
+
+impl UpdateResult {
+    fn refused(problem: Problem) -> Self {
+        Self::NotPosted(WatchEnd::Failed(problem))
+    }
+
+    fn superseded(problem: Problem) -> Self {
+        Self::NotPosted(WatchEnd::Superseded(problem))
+    }
 }
 
 impl<K: SpecEditor> Driver for K {
@@ -232,16 +237,15 @@ async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<
         Err(fault) if fault.is_not_found() => return Ok(Some(format!("{noun} {name} no longer exists"))),
         read => read?,
     };
-    let edited = || format!("another client edited {noun} {name}");
-    let is_before = now.state(step) == SpecEditState::Before;
-    if is_before && !now.has_planned_rest(step) {
-        return Ok(Some(edited()));
+    let edited = format!("another client edited {noun} {name}");
+    if now.state(step) != SpecEditState::Before {
+        return Ok(SpecEditor::moved(kind, &now, name, false).or(Some(edited)));
     }
-    Ok(SpecEditor::moved(kind, &now, name, is_before).or_else(|| (!is_before).then(edited)))
+    Ok(if now.has_planned_rest(step) { SpecEditor::moved(kind, &now, name, true) } else { Some(edited) })
 }
 
 /// Posts steps one after another, and watches them together. An order lets those end that were posted.
-pub(super) async fn act<K: SpecEditor>(run: &mut ChangeRun, steps: &[(&K, Turn<'_>)]) -> Result<(), LeaseLost> {
+pub(crate) async fn act<K: SpecEditor>(run: &mut ChangeRun, steps: &[(&K, Turn<'_>)]) -> Result<(), LeaseLost> {
     let mut posted = Vec::new();
     for (kind, turn) in steps {
         posted.extend(begin(*kind, run, *turn).await?);
@@ -261,27 +265,35 @@ async fn begin<'a, K: SpecEditor>(
 ) -> Result<Option<Posted<'a, K>>, LeaseLost> {
     let Turn { at, direction, .. } = turn;
     let mut posted = if let Some(problem) = kind.verify(run, turn).await? {
-        UpdateResult::Refused(problem)
+        UpdateResult::refused(problem)
     } else {
         run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Check, direction });
         bring(kind, run, turn).await?
     };
-    if matches!(posted, UpdateResult::Refused(_)) && run.settle_doubt().await? {
+    if matches!(posted, UpdateResult::NotPosted(WatchEnd::Failed(_))) && run.settle_doubt().await? {
         // An earlier POST, by us or a previous owner, was accepted after all.
         posted = UpdateResult::Applied(None);
     }
-    if !matches!(posted, UpdateResult::Stopped) {
-        run.doubt = None;
+    match posted {
+        UpdateResult::Applied(known) => {
+            run.doubt = None;
+            Ok(Some(Posted { kind, turn, known }))
+        }
+        UpdateResult::NotPosted(end) => not_posted(run, turn, end).await.map(|()| None),
     }
-    let (problem, state) = match posted {
-        UpdateResult::Stopped => return Ok(None),
-        UpdateResult::Applied(known) => return Ok(Some(Posted { kind, turn, known })),
-        UpdateResult::Superseded(problem) => (problem, StepState::Superseded),
-        UpdateResult::Refused(problem) if direction == Direction::Forward => (problem, StepState::RolledBack),
-        UpdateResult::Refused(problem) => (problem, StepState::Failed),
+}
+
+/// Marks a step that ended before it changed anything.
+pub(crate) async fn not_posted(run: &mut ChangeRun, turn: Turn<'_>, end: WatchEnd) -> Result<(), LeaseLost> {
+    let (problem, state) = match end {
+        WatchEnd::Superseded(problem) => (problem, StepState::Superseded),
+        WatchEnd::Failed(problem) if turn.direction == Direction::Forward => (problem, StepState::RolledBack),
+        WatchEnd::Failed(problem) => (problem, StepState::Failed),
+        _ => return Ok(()),
     };
-    run.fail(at, problem);
-    run.mark(at, state, None).await.map(|()| None)
+    run.doubt = None;
+    run.fail(turn.at, problem);
+    run.mark(turn.at, state, None).await
 }
 
 /// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
@@ -289,13 +301,15 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;
     let state = if is_forward { StepState::Updating } else { StepState::RollingBack };
-    let superseded = |why| Ok(UpdateResult::Superseded(K::Revision::overtaken(why)));
-    let (mut tries, mut ready, mut is_clear) = (0, None::<Preparation>, step.members.is_empty());
+    let superseded = |why| Ok(UpdateResult::superseded(K::Revision::overtaken(why)));
+    let mut tries = 0;
+    let mut ready: Option<Preparation> = None;
+    let mut is_clear = false;
     loop {
         let revision = match (read(kind, run, &mut tries).await?, kind.removal()) {
             (Some(revision), _) => revision,
-            (None, None) => return Ok(UpdateResult::Superseded(K::Revision::removed())),
-            (None, Some(problem)) if !is_forward => return Ok(UpdateResult::Refused(problem)),
+            (None, None) => return Ok(UpdateResult::superseded(K::Revision::removed())),
+            (None, Some(problem)) if !is_forward => return Ok(UpdateResult::refused(problem)),
             (None, Some(_)) => break,
         };
         match revision.fields(turn) {
@@ -309,14 +323,16 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         }
         let is_first = ready.is_none();
         if is_forward && is_first && run.stops_for_others(at, step).await? {
-            return Ok(UpdateResult::Stopped);
+            return Ok(UpdateResult::NotPosted(WatchEnd::Interrupted));
         }
         if !std::mem::replace(&mut is_clear, true) {
-            match run.clear_way(turn).await? {
-                // That may have taken long.
-                Clearance::Clear => continue,
-                Clearance::Refused(problem) => return Ok(UpdateResult::Refused(problem)),
-                Clearance::Later => return Ok(UpdateResult::Stopped),
+            let asked = run.now();
+            if let Some(end) = Gates::before(run, turn).await? {
+                return Ok(UpdateResult::NotPosted(end));
+            }
+            // What was read is too old after a wait.
+            if run.now() > asked + RETRY {
+                continue;
             }
         }
         if tries >= TRIES {
@@ -324,11 +340,11 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             return Err(LeaseLost::Stuck("the engine neither accepts nor refuses the update".into()));
         }
         if let Some(problem) = kind.forbids(run, turn, &revision).await? {
-            return Ok(UpdateResult::Refused(problem));
+            return Ok(UpdateResult::refused(problem));
         }
         let prepared = match prepare(kind, run, turn, &revision, ready.take()).await {
             Ok(prepared) => prepared,
-            Err(problem) => return Ok(UpdateResult::Refused(problem)),
+            Err(problem) => return Ok(UpdateResult::refused(problem)),
         };
         let intent = UpdateIntent { unit: at, index: revision.index(), direction };
         run.mark(at, state, Some(intent)).await?;
@@ -339,7 +355,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
         if let Err(fault) = post(run, turn, &revision, &prepared).await? {
             if fault.is_final() {
                 let hint = "read the message: the engine refused the update; nothing was changed";
-                return Ok(UpdateResult::Refused(Problem::new(fault.to_string(), hint)));
+                return Ok(UpdateResult::refused(Problem::new(fault.to_string(), hint)));
             }
             // The POST may still be carried out: the step does not end until the result is known.
             run.doubt = Some(intent);
@@ -365,9 +381,9 @@ async fn prepare<K: SpecEditor>(
         None => kind.prepare(run, turn, revision).await?,
     };
     prepared.update = kind.compose(run, turn, revision, &prepared)?;
-    let policy = prepared.update.as_ref().and_then(|update| update.policy.clone());
-    let policy = policy.filter(|policy| !run.policies.contains(policy));
-    run.policies.extend(policy);
+    if let Some(update) = &prepared.update {
+        run.add_policy(update);
+    }
     Ok(prepared)
 }
 
@@ -399,7 +415,7 @@ async fn post(
 }
 
 /// Reads a step's object, with retries; `None` if it no longer exists.
-pub(super) async fn read<K: SpecEditor>(
+pub(crate) async fn read<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
     tries: &mut u32,
@@ -419,7 +435,7 @@ pub(super) async fn read<K: SpecEditor>(
                 if *tries > 4 * TRIES {
                     return Err(LeaseLost::Stuck(fault.to_string()));
                 }
-                run.trouble(&fault.to_string());
+                run.report_fault(&fault);
                 tokio::time::sleep(RETRY * 3).await;
             }
         }

@@ -5,11 +5,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Revision, SpecEditor};
-use crate::execute::drivers::Turn;
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{
-    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, StepPhase, TaskLine, Verdict, after, stuck,
+    ChangeEventKind, EditedFieldsState, OperatorCommand, Question, StepPhase, TaskLine, Verdict, Wait,
 };
 use pinnace_core::journal::{Direction, StepState};
 use pinnace_core::text::problem::Problem;
@@ -21,17 +20,18 @@ const SHOWN: usize = 12;
 /// The factor on the stuck limit for a wait that may end automatically.
 pub(crate) const BY_ITSELF: u32 = 5;
 
-pub enum WatchEnd {
+pub(crate) enum WatchEnd {
     Converged,
     Failed(Problem),
-    /// The engine rolled back automatically; with the reason.
-    RolledBackByEngine(String),
+    RolledBackByEngine(Problem),
     Superseded(Problem),
     /// An order that applies to this step arrived.
     Interrupted,
+    /// A gate needs a write that the slot no longer takes.
+    Lost(LeaseLost),
 }
 
-pub struct Watch<'a> {
+pub(crate) struct Watch<'a> {
     pub turn: Turn<'a>,
     pub began: Duration,
     /// The time that tasks have to stay up.
@@ -44,14 +44,15 @@ pub struct Watch<'a> {
     pub up: Since<Vec<String>>,
     /// The same when the step converged; `None` until then.
     arrived: Option<Since<Vec<String>>>,
-    /// The reason for the present wait; empty if the step waits for nothing.
-    waits: Since<String>,
+    /// The pause before the next reading, if that is longer than usual.
+    pub rest: Option<Duration>,
+    wait: Since<Option<Wait>>,
     /// Set when the wait has been put as a question.
     asked: bool,
 }
 
 /// A value, and the time since when it is the same.
-pub struct Since<T> {
+pub(crate) struct Since<T> {
     pub value: T,
     pub since: Duration,
 }
@@ -68,7 +69,7 @@ impl<T: PartialEq> Since<T> {
 }
 
 /// A step whose edits are in the spec.
-pub struct Posted<'a, K> {
+pub(crate) struct Posted<'a, K> {
     pub kind: &'a K,
     pub turn: Turn<'a>,
     /// The ids of the tasks from before the update, if this process posted it.
@@ -77,10 +78,7 @@ pub struct Posted<'a, K> {
 
 /// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
 /// then watched like those of any other rollback.
-pub(in crate::execute::drivers) async fn converge<K: SpecEditor>(
-    run: &mut ChangeRun,
-    steps: Vec<Posted<'_, K>>,
-) -> Result<(), LeaseLost> {
+pub(crate) async fn converge<K: SpecEditor>(run: &mut ChangeRun, steps: Vec<Posted<'_, K>>) -> Result<(), LeaseLost> {
     let begin = |run: &mut ChangeRun, Posted { kind, turn, known }| {
         let mut watch = Watch::begin(run, turn);
         let memory = K::begin_watch(kind, run, &mut watch, known);
@@ -104,8 +102,8 @@ pub(in crate::execute::drivers) async fn converge<K: SpecEditor>(
                 ));
             }
         }
-        if !open.is_empty() {
-            pause(run).await?;
+        if let Some(rest) = open.iter_mut().map(|(_, watch, _)| watch.rest.take().unwrap_or(LOOK)).min() {
+            pause(run, rest).await?;
         }
     }
     Ok(())
@@ -128,15 +126,18 @@ async fn record<K: SpecEditor>(
     let is_forward = turn.direction == Direction::Forward;
     let (state, problem) = match end {
         WatchEnd::Interrupted => return Ok(None),
+        WatchEnd::Lost(lost) => return Err(lost),
         WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
         WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),
         WatchEnd::Superseded(problem) => (StepState::Superseded, Some(problem)),
-        WatchEnd::RolledBackByEngine(why) => {
-            (if is_forward { StepState::RollingBack } else { StepState::Failed }, Some(failure(why)))
+        WatchEnd::RolledBackByEngine(problem) => {
+            (if is_forward { StepState::RollingBack } else { StepState::Failed }, Some(problem))
         }
     };
-    if let Some(problem) = problem {
-        let problem = kind.explain(run, turn, memory, problem).await;
+    if let Some(mut problem) = problem {
+        if state != StepState::Superseded {
+            problem = kind.explain(run, turn, memory, problem).await;
+        }
         run.fail(turn.at, problem);
     }
     // The slot keeps naming a POST of another step that is in doubt.
@@ -144,13 +145,8 @@ async fn record<K: SpecEditor>(
     Ok(Some(state))
 }
 
-/// Returns a failure of tasks with the hint for its cause.
-pub fn failure(why: String) -> Problem {
-    Problem { hint: after(&why).to_owned(), why }
-}
-
-async fn pause(run: &mut ChangeRun) -> Result<(), LeaseLost> {
-    tokio::time::sleep(LOOK).await;
+async fn pause(run: &mut ChangeRun, rest: Duration) -> Result<(), LeaseLost> {
+    tokio::time::sleep(rest).await;
     // A step is watched to its end even if the slot cannot be written any more.
     let told = match run.report_slow_slot().await {
         Ok(()) => run.write_question().await,
@@ -165,7 +161,7 @@ async fn pause(run: &mut ChangeRun) -> Result<(), LeaseLost> {
 impl<'a> Watch<'a> {
     fn begin(run: &mut ChangeRun, turn: Turn<'a>) -> Self {
         run.emit(ChangeEventKind::Phase { unit: turn.at, phase: StepPhase::Converge, direction: turn.direction });
-        let now = run.cluster.docker.clock().boottime();
+        let now = run.now();
         Self {
             turn,
             began: now,
@@ -174,7 +170,8 @@ impl<'a> Watch<'a> {
             policy_wait: Duration::ZERO,
             up: Since { value: Vec::new(), since: now },
             arrived: None,
-            waits: Since { value: String::new(), since: now },
+            rest: None,
+            wait: Since { value: None, since: now },
             asked: false,
         }
     }
@@ -197,10 +194,10 @@ impl<'a> Watch<'a> {
         verdict: &Verdict,
     ) {
         let tasks: Vec<TaskLine> = tasks.into_iter().take(SHOWN).collect();
-        let waits = if let Verdict::Pending { waits, .. } = verdict { waits.clone() } else { String::new() };
+        let wait = if let Verdict::Pending(wait) = verdict { Some(wait.clone()) } else { None };
         let known = run.progress.steps.get(self.turn.at);
-        if !known.is_some_and(|known| known.tasks == tasks && known.update == update && known.waits == waits) {
-            run.emit(ChangeEventKind::Tasks { unit: self.turn.at, tasks, update, waits });
+        if !known.is_some_and(|known| known.tasks == tasks && known.update == update && known.wait == wait) {
+            run.emit(ChangeEventKind::Tasks { unit: self.turn.at, tasks, update, wait });
         }
     }
 
@@ -223,31 +220,28 @@ impl<'a> Watch<'a> {
                 .is_ok_and(|now| now.behind(&run.policies).fields(self.turn) == EditedFieldsState::Target)
     }
 
-    /// Records a new reason to wait (empty: none), and withdraws the question about the old one.
-    pub(crate) fn moves_on(&mut self, run: &mut ChangeRun, waits: String, now: Duration) {
-        if self.waits.set(waits, now) && std::mem::take(&mut self.asked) {
+    /// Records a new reason to wait, and withdraws the question about the old one.
+    pub(crate) fn moves_on(&mut self, run: &mut ChangeRun, wait: Option<Wait>, now: Duration) {
+        if self.wait.set(wait, now) && std::mem::take(&mut self.asked) {
             run.emit(ChangeEventKind::Withdrawn);
         }
     }
 
     /// Records that the step has not converged, also after it had, and asks about one that makes no progress; returns the result if
     /// it is given up. The question is withdrawn when the step moves on; nothing is rolled back because of it.
-    pub(crate) fn waits_for(
-        &mut self,
-        run: &mut ChangeRun,
-        waits: String,
-        is_stuck: bool,
-        now: Duration,
-    ) -> Option<WatchEnd> {
+    pub(crate) fn waits_for(&mut self, run: &mut ChangeRun, wait: Wait, now: Duration) -> Option<WatchEnd> {
         if self.arrived.take().is_some() {
             self.enter(run, StepPhase::Converge);
         }
-        self.moves_on(run, waits, now);
-        let limit =
-            if is_stuck { self.patience } else { (run.options.stuck * BY_ITSELF).saturating_add(self.policy_wait) };
+        let limit = if wait.is_stuck() {
+            self.patience
+        } else {
+            run.options.stuck.saturating_mul(BY_ITSELF).saturating_add(self.policy_wait)
+        };
+        self.moves_on(run, Some(wait), now);
         // Of steps that are watched together, one is asked about at a time.
         let is_taken = matches!(run.progress.asking, Some(Question::Stuck { .. }));
-        if self.asked || is_taken || now.saturating_sub(self.waits.since) < limit {
+        if self.asked || is_taken || now.saturating_sub(self.wait.since) < limit {
             return None;
         }
         self.asked = true;
@@ -259,7 +253,7 @@ impl<'a> Watch<'a> {
         if self.turn.direction == Direction::Forward {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         }
-        Some(self.given_up())
+        self.given_up()
     }
 
     fn enter(&self, run: &mut ChangeRun, phase: StepPhase) {
@@ -270,7 +264,7 @@ impl<'a> Watch<'a> {
     fn interrupted(&self, run: &mut ChangeRun) -> Option<WatchEnd> {
         run.take_orders();
         match run.progress.order {
-            Some(OperatorCommand::KeepAsIs) if self.asked => Some(self.given_up()),
+            Some(OperatorCommand::KeepAsIs) if self.asked => self.given_up(),
             Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs) => Some(WatchEnd::Interrupted),
             _ if run.progress.going_back && self.turn.direction == Direction::Forward => Some(WatchEnd::Interrupted),
             // The console is gone and cannot answer: the next owner continues the watch.
@@ -278,13 +272,14 @@ impl<'a> Watch<'a> {
                 run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
                 Some(WatchEnd::Interrupted)
             }
-            _ if self.asked && run.progress.passed.contains(&self.turn.at) => Some(self.given_up()),
+            _ if self.asked && run.progress.passed.contains(&self.turn.at) => self.given_up(),
             _ => None,
         }
     }
 
     /// Returns the failure of a stuck step that is no longer waited for.
-    fn given_up(&self) -> WatchEnd {
-        WatchEnd::Failed(Problem::new(format!("stuck: {}", self.waits.value), stuck(&self.waits.value)))
+    fn given_up(&self) -> Option<WatchEnd> {
+        let wait = self.wait.value.as_ref()?;
+        Some(WatchEnd::Failed(Problem::new(format!("stuck: {wait}"), wait.hint())))
     }
 }

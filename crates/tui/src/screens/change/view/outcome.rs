@@ -24,10 +24,13 @@ use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
     /// Returns the outcome in a few words, and what to press next.
-    fn outcome(&self, state: ChangeState) -> (&'static str, &'static str) {
+    fn outcome(&self, state: ChangeState) -> (&'static str, String) {
         let is_of_nodes = self.noun() == "node";
         let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
-        match state {
+        // A change in several clusters has a way back in each.
+        let cluster = clean(self.model.clusters[self.screen.cluster].title());
+        let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
+        let (word, next) = match state {
             ChangeState::Failed if is_of_nodes => ("Failed: no node was changed", "press D for the cause"),
             ChangeState::RolledBackByUser if is_of_nodes => {
                 ("Taken back: each node has its former availability and role", "press esc to close")
@@ -50,7 +53,7 @@ impl<'a> ChangeView<'a> {
             {
                 ("Done", "press esc to close")
             }
-            ChangeState::Done => ("Done", "press esc to close, or R to plan a rollback"),
+            ChangeState::Done => return ("Done", format!("press esc to close, or R to plan a rollback{place}")),
             ChangeState::Failed => ("Failed: no service has the new spec", "press D for the cause, or l for its logs"),
             ChangeState::RolledBackByUser if !self.has_rolled_back() => {
                 ("Ended: no service has the new spec", "press esc to close")
@@ -63,11 +66,12 @@ impl<'a> ChangeView<'a> {
                 ("Partial: some tasks may be new", "press esc to close, and d on the group to restart all tasks")
             }
             ChangeState::Partial if self.active() == 1 => {
-                ("Partial: the service may have the new spec", self.way_back())
+                return ("Partial: the service may have the new spec", self.way_back(&place));
             }
-            ChangeState::Partial => ("Partial: some services may have the new spec", self.way_back()),
+            ChangeState::Partial => return ("Partial: some services may have the new spec", self.way_back(&place)),
             _ => ("Ended", "press esc to close"),
-        }
+        };
+        (word, next.to_owned())
     }
 
     /// Names the services that a partial change left with the new spec, and the others.
@@ -99,12 +103,15 @@ impl<'a> ChangeView<'a> {
     }
 
     /// Returns how to take back what the change did: a rollback of its whole group would touch services that it did not.
-    fn way_back(&self) -> &'static str {
+    fn way_back(&self, place: &str) -> String {
         if self.seen.plan.is_some_and(|plan| !self.seen.progress.has_way_back(plan)) {
-            return "press D for the cause";
+            return "press D for the cause".to_owned();
         }
-        let is_possible = self.offers_rollback();
-        if is_possible { "press R to plan a rollback" } else { "press esc to close" }
+        if self.offers_rollback() {
+            format!("press R to plan a rollback{place}")
+        } else {
+            "press esc to close".to_owned()
+        }
     }
 
     /// Adds the outcome, what became of the services since, and what to press next.
@@ -133,14 +140,7 @@ impl<'a> ChangeView<'a> {
                 self.say(StyleRole::Text, &format!("Not permanent: {}{way}.", clean(message)), lines);
             }
         }
-        // A change in several clusters has a way back in each.
-        let is_one_of_several = self.model.all_clusters && next.ends_with("plan a rollback");
-        let place = if is_one_of_several {
-            format!(" in {}", clean(self.model.clusters[self.screen.cluster].title()))
-        } else {
-            String::new()
-        };
-        self.say(StyleRole::Hint, &format!("hint: {next}{place}"), lines);
+        self.say(StyleRole::Hint, &format!("hint: {next}"), lines);
     }
 
     /// Says which images the services have again. The text of the outcome names those of the plan, which none of them has.

@@ -73,7 +73,7 @@ impl ChangeView<'_> {
     /// Adds what stands below the line of a step, whose state is shown as `word`.
     fn below_unit(&self, (at, step): (usize, &StepProgress), word: &str, focus: bool, lines: &mut Vec<Line<'static>>) {
         let planned = self.seen.plan.and_then(|plan| plan.steps.get(at));
-        let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.image()?.comparison_query());
+        let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.comparison_query()?);
         let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == "held");
         if !step.phases.is_empty() && comparison.is_none() {
             lines.push(self.steps(planned, step));
@@ -244,8 +244,10 @@ impl ChangeView<'_> {
             self.below(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), lines);
         }
         // An open question about the step already shows this text above.
-        if !unit.waits.is_empty() && self.seen.progress.asking != Some(Question::Stuck { unit: at }) {
-            self.below(StyleRole::Text, &clean(&unit.waits), lines);
+        if let Some(wait) = &unit.wait
+            && self.seen.progress.asking != Some(Question::Stuck { unit: at })
+        {
+            self.below(StyleRole::Text, &clean(&wait.to_string()), lines);
         }
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // What ended before the step began has nothing to do with it.

@@ -109,7 +109,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
         state: HealthState::Missing,
         loss: ServiceLoss::Whole,
         image: left_by(entry, step),
-        changed: Some(RecentServiceChange::Gone { summary: clean(&entry.slot.labels.sum), at }),
+        changed: Some(RecentServiceChange::Gone { summary: clean(&entry.slot.labels.summary), at }),
         ..bare_row(view, group, &step.name, step.member.clone())
     }
 }

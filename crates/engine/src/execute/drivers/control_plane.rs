@@ -6,21 +6,22 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::execute::gates::Gates;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use pinnace_core::change::{ChangeEventKind, OperatorCommand, StepPhase};
+use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::journal::{Direction, StepState};
-use pinnace_core::plan::{SpecImage, Step, StepKind};
+use pinnace_core::plan::{DelegatedStep, SpecImage, Step};
 use pinnace_core::swarm::databases::control_plane::{Delegation, is_open};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use super::spec_edit::watch::{Posted, converge};
-use super::{Driver, Turn, service, spec_edit};
+use super::{Driver, service, spec_edit};
 use crate::databases::{ControlPlane, NotAccepted};
 use crate::docker::{Docker, DockerError};
 use crate::execute::lease::LeaseLost;
-use crate::execute::run::ChangeRun;
+use crate::execute::run::{ChangeRun, Turn};
 
 /// The interval between two reads of a task's log.
 const LOOK: Duration = Duration::from_secs(1);
@@ -35,19 +36,19 @@ enum Outcome {
     Interrupted,
 }
 
-impl Driver for Delegation {
+impl Driver for DelegatedStep {
     fn act<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<(), LeaseLost>> {
-        let sharing = run.record.plan.active().filter(|(_, step)| step.via == turn.step.via);
+        let sharing = run.record.plan.active().filter(|(_, step)| step.via() == turn.step.via());
         let steps: Vec<(usize, Step)> = sharing.map(|(at, step)| (at, step.clone())).collect();
         match turn.direction {
-            Direction::Forward => forward(self, run, steps).boxed(),
-            Direction::Back => back(self, run, steps).boxed(),
+            Direction::Forward => forward(&self.request, run, steps).boxed(),
+            Direction::Back => back(&self.request, run, steps).boxed(),
         }
     }
 
     fn moved<'a>(&'a self, docker: &'a Docker, step: &'a Step) -> BoxFuture<'a, Result<Option<String>, DockerError>> {
         async move {
-            let Some(image) = step.image() else { return Ok(None) };
+            let image = &self.image;
             Ok(service::other_image(&docker.get_for_update(&image.service).await?, &step.name, &image.from.image))
         }
         .boxed()
@@ -55,13 +56,19 @@ impl Driver for Delegation {
 }
 
 async fn forward(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, Step)>) -> Result<(), LeaseLost> {
-    steps.retain(|(at, _)| {
-        matches!(run.state_of(*at), StepState::Untouched | StepState::Updating | StepState::RollingBack)
-    });
+    steps.retain(|(at, _)| run.state_of(*at).is_open());
     let Some((first, step)) = steps.first().cloned() else { return Ok(()) };
     run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Check, direction: Direction::Forward });
     if run.stops_for_others(first, &step).await? {
         return Ok(());
+    }
+    for (at, step) in &steps {
+        let turn = Turn::forward(*at, step);
+        if run.state_of(*at) == StepState::Untouched
+            && let Some(end) = Gates::before(run, turn).await?
+        {
+            return spec_edit::not_posted(run, turn, end).await;
+        }
     }
     let mut known = (run.state_of(first) == StepState::Untouched).then(BTreeSet::new);
     if let Some(known) = &mut known {
@@ -110,8 +117,11 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
         let (layout, is_same) = (spec.layout(), spec.rest() == request.rest);
         let is_announced = run.state_of(first) == StepState::Updating;
         let has_landed = layout.means_as(&request.after) && !(layout.means_as(&request.before) && posts == 0);
-        if let Some((task, _)) = task.filter(|_| is_announced && has_landed) {
-            return follow(&api, run, (database, &task), first).await;
+        if is_announced
+            && has_landed
+            && let Some((task, _)) = task
+        {
+            return follow(&api, run, database, &task, first).await;
         }
         if !is_same || !(layout.means_as(&request.before) || layout.means_as(&request.after)) {
             let problem = Problem::new(
@@ -132,7 +142,7 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
         run.keeper.fresh().await?;
         posts += 1;
         match api.post(request, spec).await {
-            Ok(task) => return follow(&api, run, (database, &task), first).await,
+            Ok(task) => return follow(&api, run, database, &task, first).await,
             Err(NotAccepted::Refused(why)) if posts == 1 => return Ok(refused(why)),
             Err(NotAccepted::Refused(why) | NotAccepted::Unknown(why)) => run.trouble(&why),
         }
@@ -142,17 +152,15 @@ async fn carry_out(request: &Delegation, run: &mut ChangeRun, places: &[usize]) 
 
 /// Waits a moment; returns whether an order ends the wait for the control plane.
 async fn is_interrupted(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
-    tokio::time::sleep(LOOK).await;
-    run.report_slow_slot().await?;
-    run.take_orders();
-    Ok(run.progress.going_back
-        || matches!(run.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs)))
+    // The order to stop does not, like on a way back: the task is under way.
+    Ok(run.is_called_off_after(LOOK, Direction::Back).await? || run.progress.going_back)
 }
 
 async fn follow(
     api: &ControlPlane,
     run: &mut ChangeRun,
-    (database, task): (&str, &str),
+    database: &str,
+    task: &str,
     unit: usize,
 ) -> Result<Outcome, LeaseLost> {
     let clock = run.cluster.docker.clock();
@@ -206,7 +214,7 @@ async fn verify(
 ) -> Result<(), LeaseLost> {
     let mut watched = Vec::new();
     for (at, mut step) in steps {
-        let StepKind::Image(image) = &mut step.kind else { continue };
+        let Some(image) = step.image_mut() else { continue };
         let now = spec_edit::read(&*image, run, &mut 0).await?.map(|now| now.service);
         if let Some(now) = now.filter(|now| now.image() != image.to.image) {
             let is_pinned = request.after.pin(&now).is_some_and(|pin| !now.image().starts_with(pin));
@@ -222,11 +230,7 @@ async fn verify(
         watched.push((at, step));
     }
     let posted = watched.iter().filter_map(|(at, step)| {
-        Some(Posted {
-            kind: step.image()?,
-            turn: Turn { at: *at, step, direction: Direction::Forward },
-            known: known.clone(),
-        })
+        Some(Posted { kind: step.image()?, turn: Turn::forward(*at, step), known: known.clone() })
     });
     converge(run, posted.collect()).await
 }
@@ -239,15 +243,15 @@ async fn back(request: &Delegation, run: &mut ChangeRun, mut steps: Vec<(usize, 
     let cancelled = async {
         let api = ControlPlane::find(&run.cluster, request.service.as_ref()).await?;
         let is_ours = api.spec(&request.database).await?.layout().means_as(&request.after);
-        if let Some((task, true)) = api.newest_task(&request.database).await?.filter(|_| is_ours) {
+        if is_ours && let Some((task, true)) = api.newest_task(&request.database).await? {
             api.cancel(&request.database, &task).await?;
         }
         Ok::<(), String>(())
     };
-    let notes = cancelled.await.err().map(|why| format!("its task may go on: {why}")).into_iter();
-    for text in notes.chain([spec_stays(&request.database)]) {
-        run.note(*first, text);
+    if let Err(why) = cancelled.await {
+        run.note(*first, format!("its task may go on: {why}"));
     }
+    run.note(*first, spec_stays(&request.database));
     for (at, step) in &steps {
         match step.image().filter(|image| !image.edits.is_empty()) {
             Some(image) => image.act(run, Turn { at: *at, step, direction: Direction::Back }).await?,

@@ -1,14 +1,17 @@
 //! The stored form of a step: one flat object with the keys of all kinds. The journal, saved plans, `--json` and the id of a plan
 //! all use it, and nothing else does.
 //!
-//! In formats 1 and 2 the kind follows from the keys. Format 3 names it in `kind`; of a kind that a program does not know, it reads
-//! only what every row of a plan shows.
+//! In formats 1 and 2 the kind follows from the keys. Format 3 names it in `kind`, and format 4 also lists the `gates`. Of a step
+//! with a kind or a gate that a program does not know, it reads only what every row of a plan shows.
+
+mod format_3;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
+use self::format_3::{Care, PREFIXED_KINDS};
 use super::edits::SpecEdit;
-use super::steps::image::care::Care;
+use super::steps::gate::PlannedGate;
 use super::steps::image::pace::Pace;
 use super::steps::image::{CredentialOrigin, ImageStep};
 use super::steps::node::NodeStep;
@@ -16,7 +19,10 @@ use super::steps::node::task_forecast::{TaskForecast, risks};
 use super::steps::revision::StepParts;
 use super::steps::scale::ScaleStep;
 use super::steps::unknown::UnknownStep;
-use super::steps::{CandidateNode, ImageRecord, SpecImage, Step, StepAction, StepKind, TaskImpact, UnknownKeys};
+use super::steps::{
+    CandidateNode, DelegatedStep, ImageRecord, SpecImage, Step, StepAction, StepForm, StepKind, TaskImpact, UnknownKeys,
+};
+use crate::journal::{FIRST_VERSION, GATED_VERSION, TAGGED_VERSION};
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
 use crate::swarm::{REPLICAS, UntouchedHash};
@@ -94,85 +100,92 @@ pub(super) struct Unit {
     patroni: Vec<MemberRule>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     control_plane: Option<Box<Delegation>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    gates: Option<Vec<PlannedGate>>,
     #[serde(flatten)]
     extra: UnknownKeys,
 }
 
-/// The kinds of format 3 that this version knows.
-const KINDS: [&str; 11] = [
-    "image",
-    "revision",
-    "scale",
-    "node",
-    "patroni-image",
-    "patroni-revision",
-    "patroni-node",
-    "patroni-scale",
-    "control-plane-image",
-    "careful-image",
-    "careful-revision",
-];
+const KINDS: [&str; 5] = ["image", "revision", "control-plane", "scale", "node"];
 
-fn tag(step: &Step) -> String {
-    let kind = match &step.kind {
+fn kind(step: &Step) -> &str {
+    match &step.kind {
         StepKind::Image(image) if image.restore().is_some() => "revision",
         StepKind::Image(_) => "image",
+        StepKind::ControlPlane(_) => "control-plane",
         StepKind::Scale(_) => "scale",
         StepKind::Node(_) => "node",
         StepKind::Unknown(step) => &step.kind,
-    };
-    step.party().map_or_else(|| kind.to_owned(), |party| format!("{party}-{kind}"))
+    }
 }
 
-/// Reads a step of a kind that this version does not know. Unless it says otherwise, it counts as one that is taken.
-fn unknown(kind: &str, stored: UnknownKeys) -> Step {
+fn tag(step: &Step) -> Option<String> {
+    match step.form {
+        StepForm::Untagged => None,
+        StepForm::Tagged if let Some(prefixed) = format_3::prefixed(kind(step), step) => Some(prefixed),
+        StepForm::Tagged | StepForm::Gated => Some(kind(step).to_owned()),
+    }
+}
+
+impl Step {
+    /// Returns whether the control plane takes part in the step, or a gate of format 3 that must not be left out.
+    pub(super) fn has_party(&self) -> bool {
+        format_3::prefixed(kind(self), self).is_some()
+    }
+}
+
+/// Returns the oldest format whose programs do the same with a step as this one.
+pub(super) fn oldest_format(step: &Step) -> u32 {
+    if !step.gates.iter().all(format_3::holds) {
+        GATED_VERSION
+    } else if step.has_party() || step.image().is_some_and(ImageStep::needs_format_3) {
+        TAGGED_VERSION
+    } else {
+        FIRST_VERSION
+    }
+}
+
+/// Reads a step that this version does not know. Unless it says otherwise, it counts as one that is taken.
+fn unknown(kind: String, stored: UnknownKeys) -> Step {
     let text = |key: &str| stored.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
     let texts = |key: &str| stored.get(key).and_then(|list| Vec::deserialize(list).ok()).unwrap_or_default();
     let action = stored.get("action").and_then(|word| StepAction::deserialize(word).ok()).unwrap_or(StepAction::Update);
     let (name, member, hosts, reasons, notes) =
         (text("service"), text("member"), text("node"), texts("reasons"), texts("notes"));
     let member = if member.is_empty() { name.clone() } else { member };
-    let kind = StepKind::Unknown(UnknownStep { kind: kind.to_owned(), stored });
-    Step { member, hosts, reasons, notes, is_tagged: true, ..Step::new(&name, action, kind) }
+    let kind = StepKind::Unknown(UnknownStep { kind, stored });
+    Step { member, hosts, reasons, notes, ..Step::new(&name, action, kind) }
 }
 
-impl Unit {
-    /// Returns what decides what the step does, and nothing that only ages: its part of the plan's id.
-    pub(super) fn identity(&self) -> Value {
-        let Self { service_id, action, from, to, edits, rest, credentials, .. } = self;
-        let common =
-            [json!(service_id), json!(action), json!(from), json!(to), json!(edits), json!(rest), json!(credentials)];
-        let risks = Some(risks(&self.tasks)).filter(|risks| !risks.is_empty()).map(|risks| json!(risks));
-        let restore =
-            self.parts.as_ref().and_then(|parts| parts.restore.as_ref()).map(|ends| json!([ends.from, ends.to]));
-        // Any other pace follows from the spec.
-        let all_at_once = self.pace.filter(|pace| pace.all_at_once).map(|_| json!("all-at-once"));
-        let rules = self
-            .patroni
-            .iter()
-            .map(|rule| json!([rule.service, rule.is_blind, rule.allows_not_whole, rule.allows_no_replica]));
-        let request = self
-            .control_plane
-            .as_ref()
-            .map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file]));
-        common
-            .into_iter()
-            .chain(risks)
-            .chain(restore)
-            .chain(all_at_once)
-            .chain(rules)
-            .chain(request)
-            .chain(self.care.binding())
-            .collect()
+/// Returns what decides what a step does, and nothing that only ages: its part of the plan's id, the same in every format.
+pub(super) fn identity(step: &Step) -> Value {
+    let Unit { service_id, action, from, to, edits, rest, credentials, tasks, parts, pace, .. } = Unit::from(step);
+    let mut all =
+        vec![json!(service_id), json!(action), json!(from), json!(to), json!(edits), json!(rest), json!(credentials)];
+    let risks = risks(&tasks);
+    if !risks.is_empty() {
+        all.push(json!(risks));
     }
+    all.extend(parts.and_then(|parts| parts.restore).map(|ends| json!([ends.from, ends.to])));
+    // Any other pace follows from the spec.
+    if pace.is_some_and(|pace| pace.all_at_once) {
+        all.push(json!("all-at-once"));
+    }
+    for rule in step.members() {
+        all.push(json!([rule.service, rule.is_blind, rule.allows_not_whole, rule.allows_no_replica]));
+    }
+    all.extend(step.via().map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file])));
+    all.extend(format_3::binding_care(step));
+    all.extend(step.gates.iter().filter(|gate| !format_3::holds(gate)).map(|gate| json!(gate)));
+    all.into()
 }
 
 impl From<&Step> for Unit {
     fn from(step: &Step) -> Self {
         let service = step.service();
         let fared = service.map(|service| service.fared).unwrap_or_default();
-        let common = Self {
-            kind: step.is_tagged.then(|| tag(step)),
+        let mut common = Self {
+            kind: tag(step),
             object: UnitObject::Service,
             service: step.name.clone(),
             service_id: step.target().id().unwrap_or_default().to_owned(),
@@ -199,12 +212,24 @@ impl From<&Step> for Unit {
             pace: None,
             care: Care::default(),
             seconds: step.seconds,
-            patroni: step.members.clone(),
-            control_plane: step.via.clone(),
+            patroni: Vec::new(),
+            gates: None,
+            control_plane: step.via().cloned().map(Box::new),
             extra: step.extra.clone(),
         };
+        if step.form == StepForm::Gated {
+            common.gates = Some(step.gates.clone());
+        } else {
+            common.patroni = step.members().cloned().collect();
+            common.care = Care {
+                pull: step.pull().cloned(),
+                canary: step.canary(),
+                probe: step.probe().cloned(),
+                health_check: None,
+            };
+        }
         match &step.kind {
-            StepKind::Image(image) => Self {
+            StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Self {
                 engine_rolls_back: image.engine_rolls_back,
                 credentials: image.credentials,
                 unchecked: image.unchecked.clone(),
@@ -212,7 +237,7 @@ impl From<&Step> for Unit {
                 changes_data: image.changes_data,
                 parts: image.parts.clone(),
                 pace: image.pace,
-                care: (*image.care).clone(),
+                care: Care { health_check: image.health_check, ..common.care },
                 ..common
             },
             StepKind::Scale(_) | StepKind::Unknown(_) => common,
@@ -254,28 +279,28 @@ impl TryFrom<Unit> for Step {
                 changes_data: unit.changes_data,
                 parts: unit.parts,
                 pace: unit.pace,
-                care: Box::new(unit.care),
+                health_check: unit.care.health_check,
             }),
         };
-        let (is_tagged, members, via) = (unit.kind.is_some(), unit.patroni, unit.control_plane);
-        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
-        let step = Self {
-            name,
-            member,
-            hosts,
-            action,
-            reasons,
-            notes,
-            remarks: Vec::new(),
-            effect,
-            kind,
-            members,
-            via,
-            seconds,
-            is_tagged,
-            extra,
+        let kind = match (kind, unit.control_plane) {
+            (kind, None) => kind,
+            (StepKind::Image(image), Some(request)) => StepKind::ControlPlane(DelegatedStep { request, image }),
+            _ => return Err("only a unit for an image has a request to the control plane"),
         };
-        if unit.kind.is_some_and(|named| named != tag(&step)) {
+        let form = match (&unit.kind, &unit.gates) {
+            (_, Some(_)) => StepForm::Gated,
+            (Some(_), None) => StepForm::Tagged,
+            (None, None) => StepForm::Untagged,
+        };
+        let Unit { service: name, member, node: hosts, action, reasons, notes, effect, seconds, extra, .. } = unit;
+        let mut step =
+            Self { member, hosts, reasons, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
+        step.add_gates(unit.gates.unwrap_or_default());
+        step.add_gates(unit.patroni.into_iter().map(PlannedGate::Patroni));
+        step.add_gates(unit.care.pull.map(PlannedGate::Pull));
+        step.add_gates(unit.care.probe.map(PlannedGate::Probe));
+        step.add_gates(unit.care.canary.map(PlannedGate::Canary));
+        if unit.kind != tag(&step) {
             return Err("a unit has the keys of another kind than it names");
         }
         Ok(step)
@@ -294,10 +319,15 @@ impl Serialize for Step {
 impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let stored = UnknownKeys::deserialize(deserializer)?;
-        if let Some(kind) =
-            stored.get("kind").and_then(Value::as_str).filter(|kind| !KINDS.contains(kind)).map(str::to_owned)
+        if let Some(kind) = stored.get("kind").and_then(Value::as_str)
+            && !KINDS.contains(&kind)
+            && !PREFIXED_KINDS.contains(&kind)
         {
-            return Ok(unknown(&kind, stored));
+            return Ok(unknown(kind.to_owned(), stored));
+        }
+        let mut gates = stored.get("gates").and_then(Value::as_array).into_iter().flatten();
+        if let Some(gate) = gates.find(|gate| PlannedGate::deserialize(*gate).is_err()) {
+            return Ok(unknown(format!("gate {}", gate["gate"].as_str().unwrap_or("?")), stored));
         }
         let unit = Unit::deserialize(Value::Object(stored)).map_err(serde::de::Error::custom)?;
         unit.try_into().map_err(serde::de::Error::custom)

@@ -1,0 +1,252 @@
+//! Why a step is not done yet. A step makes progress whenever this value changes.
+
+use std::fmt;
+use std::time::Duration;
+
+use super::failure_hints::{ACTIVATE, for_pending};
+use crate::plan::GateWait;
+use crate::swarm::{Availability, NodeState, TaskState};
+use crate::text::name_list::{join_names, plural};
+use crate::time::{age, span};
+
+/// The most services that a wait names.
+pub(crate) const NAMED: usize = 3;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Wait {
+    Tasks {
+        up: u64,
+        wanted: u64,
+        next: Option<NextTask>,
+    },
+    FirstTasks {
+        up: u64,
+        wanted: u64,
+    },
+    /// The engine's error for a task that has not started.
+    Scheduler(String),
+    NoNodeTakesTasks,
+    OldTaskKept {
+        host: String,
+        state: NodeState,
+        availability: Availability,
+    },
+    OldTaskStops {
+        host: String,
+    },
+    EngineWillRollBack {
+        failure: String,
+    },
+    EngineRollsBack,
+    PausedWithoutFault {
+        cause: String,
+    },
+    JudgedAfterDelay(Duration),
+    MonitorPeriod,
+    EndsNotChosen,
+    Ending {
+        host: String,
+        more: usize,
+    },
+    EndingUnheard {
+        node: SilentNode,
+        more: usize,
+    },
+    Promotion,
+    Demotion,
+    Leaving {
+        tasks: usize,
+        services: Vec<String>,
+        grace: Option<Duration>,
+    },
+    Moved {
+        is_empty: bool,
+        up: usize,
+        wanted: usize,
+        service: String,
+        successor: Successor,
+        others: Vec<String>,
+    },
+    Gate(GateWait),
+}
+
+/// Where the next task of a rollout stands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NextTask {
+    AfterDelay(Duration),
+    Unheard(SilentNode),
+    AfterOldTask,
+    AfterUnplacedTask,
+    In { state: TaskState, host: String },
+}
+
+/// Where the successor of a task stands that left a drained node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Successor {
+    NotCreated,
+    /// It has no host: each try may fail on another node, and that is no progress.
+    Fails {
+        state: TaskState,
+        error: String,
+    },
+    Unplaced {
+        error: String,
+    },
+    In {
+        state: TaskState,
+        host: String,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SilentNode {
+    pub host: String,
+    /// `None` if it left the swarm.
+    pub state: Option<NodeState>,
+}
+
+impl Wait {
+    /// Returns whether waiting is unlikely to help.
+    pub fn is_stuck(&self) -> bool {
+        match self {
+            Self::Tasks {
+                next: Some(NextTask::Unheard(_) | NextTask::In { state: TaskState::Pending, .. }), ..
+            }
+            | Self::Scheduler(_)
+            | Self::NoNodeTakesTasks
+            | Self::OldTaskKept { .. }
+            | Self::EndingUnheard { .. }
+            | Self::Moved { successor: Successor::Fails { .. } | Successor::Unplaced { .. }, .. } => true,
+            Self::Gate(wait) => wait.is_stuck(),
+            _ => false,
+        }
+    }
+
+    /// Returns what helps if the wait does not end.
+    pub fn hint(&self) -> &'static str {
+        const OTHERWISE: &str = "look at the service's tasks, and at the logs of the node's engine";
+        match self {
+            Self::Scheduler(error)
+            | Self::Moved { successor: Successor::Fails { error, .. } | Successor::Unplaced { error }, .. } => {
+                for_pending(error).unwrap_or(OTHERWISE)
+            }
+            Self::Tasks { next: Some(NextTask::In { state, .. }), .. } => match state {
+                TaskState::New => "one of its networks likely has no free address: `pinnace why SERVICE` names them",
+                TaskState::Preparing => "check that node's connection to the registry: speed and name resolution",
+                TaskState::Starting => "its health check does not pass: look at its logs and at the check's command",
+                _ => OTHERWISE,
+            },
+            Self::OldTaskKept { .. } => ACTIVATE,
+            Self::Tasks { next: Some(NextTask::Unheard(_)), .. } | Self::EndingUnheard { .. } => {
+                "check the node and its network: `docker node ls`"
+            }
+            Self::Tasks { next: Some(NextTask::AfterOldTask), .. }
+            | Self::OldTaskStops { .. }
+            | Self::Ending { .. }
+            | Self::Gate(GateWait::TwoServers { .. }) => {
+                "its old process does not end: the engine kills it after the service's stop grace period"
+            }
+            Self::MonitorPeriod => "nothing to do: the engine waits for the service's monitor period and delay",
+            _ => OTHERWISE,
+        }
+    }
+
+    /// Words it for a place where nothing else says that the step waits.
+    pub fn standalone(&self) -> String {
+        match self {
+            Self::Ending { .. } | Self::Gate(GateWait::OldServer { .. }) => self.to_string(),
+            _ => format!("waiting: {self}"),
+        }
+    }
+}
+
+impl fmt::Display for Wait {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tasks { up, wanted, next: None } => write!(out, "{up} of {wanted} tasks run as planned"),
+            Self::Tasks { up, wanted, next: Some(next) } => {
+                write!(out, "{up} of {wanted} tasks run as planned; {next}")
+            }
+            Self::FirstTasks { up, wanted } => write!(out, "{up} of {wanted} first tasks run"),
+            Self::Scheduler(error) => out.write_str(error),
+            Self::NoNodeTakesTasks => write!(out, "none of its nodes accepts new tasks now"),
+            Self::OldTaskKept { host, state, availability } => {
+                write!(out, "{host} ({state}, {availability}) accepts no new tasks, and still has the old one")
+            }
+            Self::OldTaskStops { host } => write!(out, "the new tasks run; waiting for the old task on {host} to stop"),
+            Self::EngineWillRollBack { failure } => {
+                write!(out, "a new task failed ({failure}); waiting for the engine to roll it back")
+            }
+            Self::EngineRollsBack => write!(out, "the engine is rolling it back"),
+            Self::PausedWithoutFault { cause } => {
+                write!(out, "{cause}; the engine paused the rollout, and pinnace will continue it")
+            }
+            Self::JudgedAfterDelay(delay) => {
+                write!(out, "a task has ended; the engine judges it after the update delay ({})", span(*delay))
+            }
+            Self::MonitorPeriod => write!(out, "all tasks run; the engine's monitor period is not over yet"),
+            Self::EndsNotChosen => write!(out, "the engine has not chosen yet which tasks end"),
+            Self::Ending { host, more } => write!(out, "waiting for the task on {host} to stop{}", and_for(*more)),
+            Self::EndingUnheard { node, more } => {
+                write!(out, "a task is on {node}: it may still run there{}", and_for(*more))
+            }
+            Self::Promotion => write!(out, "the other managers do not reach it yet"),
+            Self::Demotion => write!(out, "the managers still count it as one of them"),
+            Self::Leaving { tasks, services, grace } => {
+                let verb = if *tasks == 1 { "stops" } else { "stop" };
+                write!(out, "{tasks} {} still {verb} on it: {}", plural(*tasks, "task"), join_names(services, NAMED))?;
+                grace.map_or(Ok(()), |grace| write!(out, ", within {}", age(grace)))
+            }
+            Self::Moved { is_empty, up, wanted, service, successor, others } => {
+                let empty = if *is_empty { "the node is empty; " } else { "" };
+                write!(out, "{empty}{up} of {wanted} moved tasks run; {service}: {successor}")?;
+                if !others.is_empty() {
+                    write!(out, "; not running yet either: {}", join_names(others, NAMED))?;
+                }
+                Ok(())
+            }
+            Self::Gate(wait) => wait.fmt(out),
+        }
+    }
+}
+
+fn and_for(more: usize) -> String {
+    if more == 0 { String::new() } else { format!(", and for {more} more") }
+}
+
+impl fmt::Display for NextTask {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AfterDelay(delay) => write!(out, "the next follows after the update delay ({})", span(*delay)),
+            Self::Unheard(node) => write!(out, "one is on {node}"),
+            Self::AfterOldTask => write!(out, "the next is waiting for an old task to stop"),
+            Self::AfterUnplacedTask => write!(out, "the engine waits a minute for an old task that never had a node"),
+            Self::In { state: TaskState::Pending, .. } => write!(out, "the next has no node yet (pending)"),
+            Self::In { state: TaskState::Preparing, host } => {
+                write!(out, "{host} is pulling the image for the next (preparing)")
+            }
+            Self::In { state: TaskState::Starting, host } => {
+                write!(out, "the next is starting on {host}; its health check, if any, has not passed yet")
+            }
+            Self::In { state, .. } => write!(out, "the next is {state}"),
+        }
+    }
+}
+
+impl fmt::Display for Successor {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotCreated => write!(out, "its successor is not created yet"),
+            Self::Fails { state, error } => write!(out, "its successors end as {state}: {error}"),
+            Self::Unplaced { error } => write!(out, "not planned: {error}"),
+            Self::In { state: TaskState::Preparing, host } => write!(out, "{host} is pulling its image"),
+            Self::In { state, host } => write!(out, "its successor is {state} on {host}"),
+        }
+    }
+}
+
+impl fmt::Display for SilentNode {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "{}, which does not respond ({})", self.host, self.state.as_ref().map_or("gone", NodeState::as_str))
+    }
+}

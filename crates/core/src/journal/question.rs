@@ -1,0 +1,65 @@
+//! What a slot says about the open question of its change, and about the answers so far.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ChangeSlot, SlotContent, StepState, sentences, sorted_hash};
+use crate::change::{Concern, OpenQuestion, Question};
+use crate::plan::Plan;
+use crate::text::sanitize::clean;
+
+const QUESTION: &str = "pinnace.question";
+const ANSWERED: &str = "pinnace.answered";
+
+#[derive(Serialize, Deserialize)]
+struct StoredQuestion {
+    #[serde(flatten)]
+    open: OpenQuestion,
+    /// A hash of the summary that was written with it. An older program that takes over keeps this label, but not the summary.
+    beside: String,
+}
+
+impl SlotContent {
+    fn summary_hash(&self) -> String {
+        sorted_hash(&clean(self.stored_summary()).into())[..16].to_owned()
+    }
+
+    fn stored_question(&self) -> Option<OpenQuestion> {
+        let stored: StoredQuestion = self.json(QUESTION)?;
+        (stored.beside == self.summary_hash()).then_some(stored.open)
+    }
+
+    pub fn question(&self) -> Option<OpenQuestion> {
+        self.stored_question().or_else(|| sentences::question(self))
+    }
+
+    /// Sets the open question, or else the summary.
+    pub fn set_question(&mut self, open: Option<OpenQuestion>, summary: String) {
+        self.summary = open.as_ref().map_or(summary, |open| format!("waits for an answer: {}", open.text));
+        self.set_json(QUESTION, open.map(|open| StoredQuestion { open, beside: self.summary_hash() }));
+    }
+
+    /// Returns the open question if it is about a concern.
+    pub fn halt(&self, plan: &Plan) -> Option<OpenQuestion> {
+        self.stored_question().or_else(|| sentences::halt(self, plan)).filter(|open| open.concern.is_some())
+    }
+
+    pub fn answered(&self) -> BTreeSet<Concern> {
+        self.json(ANSWERED).unwrap_or_default()
+    }
+
+    pub fn set_answered(&mut self, concerns: &BTreeSet<Concern>) {
+        self.set_json(ANSWERED, (!concerns.is_empty()).then_some(concerns));
+    }
+}
+
+impl ChangeSlot {
+    /// Returns the step in whose hold the change waits. Any operator may decide about it, whether or not its owner lives.
+    pub fn held_unit(&self) -> Option<usize> {
+        let labels = &self.labels;
+        let Question::Held { unit } = labels.question()?.question else { return None };
+        let stands = labels.units.get(unit) == Some(&StepState::Updating) && labels.hold(unit).stands();
+        (stands && !labels.state.is_terminal()).then_some(unit)
+    }
+}

@@ -1,0 +1,66 @@
+//! What earlier releases stored only as sentences. These texts are theirs: they stay, however the product words things now.
+
+use super::{ChangeSlot, SlotContent, StepState};
+use crate::change::{Concern, OpenQuestion, Question};
+use crate::plan::Plan;
+use crate::plan::finding::Code;
+use crate::swarm::GroupKey;
+use crate::swarm::id::ChangeId;
+
+/// Reads a summary. Of its questions, only that of a hold decides anything.
+pub(super) fn question(labels: &SlotContent) -> Option<OpenQuestion> {
+    let text = labels.summary.strip_prefix("waits for an answer: ")?;
+    let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
+    let question = match held {
+        Some(unit) if text.ends_with(" is held: release the rest, or take the canary back") => Question::Held { unit },
+        _ => Question::Stopped,
+    };
+    Some(OpenQuestion::new(question, None, text))
+}
+
+pub(super) fn halt(labels: &SlotContent, plan: &Plan) -> Option<OpenQuestion> {
+    let open = question(labels)?;
+    let concern = if open.text.starts_with("Patroni cannot be reached (") {
+        // The member's name came last, and may be cut off. Without Patroni, members are taken in the order of the plan.
+        let (step, _) = plan.active().find(|(at, step)| {
+            step.members().next().is_some()
+                && matches!(labels.units.get(*at), Some(StepState::Untouched | StepState::Updating))
+        })?;
+        Concern::WithoutPatroni(step)
+    } else if let Some((host, _)) = open.text.split_once(" no longer runs tasks") {
+        Concern::AbsentHost(host.to_owned())
+    } else {
+        Concern::OtherChange(named_change(&open.text)?)
+    };
+    Some(OpenQuestion { concern: Some(concern), ..open })
+}
+
+fn named_change(text: &str) -> Option<ChangeId> {
+    Some(text.strip_prefix("change ")?.split_once(" of ")?.0.into())
+}
+
+impl Plan {
+    /// Returns whether the plan warns of a change that touches the same tasks.
+    pub fn warns_of(&self, change: &ChangeId) -> bool {
+        if !self.concurrent.is_empty() {
+            return self.concurrent.contains(change);
+        }
+        let mut warnings = self.findings.iter().filter(|finding| finding.is(Code::ConcurrentChange));
+        warnings.any(|finding| named_change(&finding.message).as_ref() == Some(change))
+    }
+}
+
+impl ChangeSlot {
+    /// Without its label, only the summary tells.
+    fn may_be(&self, kind: &str) -> bool {
+        self.labels.kind().map_or_else(|| self.labels.summary.contains(kind), |own| own == kind)
+    }
+
+    pub(crate) fn may_be_rollback(&self) -> bool {
+        self.may_be("rollback")
+    }
+
+    pub(crate) fn may_be_drain(&self) -> bool {
+        self.group() == Some(GroupKey::nodes()) && self.may_be("drain")
+    }
+}

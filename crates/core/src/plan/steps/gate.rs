@@ -1,0 +1,153 @@
+//! The gates of a step as its plan states them, and what they wait for. The engine has a file for each, which asks it.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Step;
+use crate::change::{Probe, ProbeAnswer};
+use crate::swarm::databases::patroni::MemberRule;
+use crate::swarm::id::NodeId;
+use crate::text::name_list::join_names;
+use crate::text::sanitize::clean;
+use crate::time::span;
+
+/// Something that decides whether a step may begin, or is done.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "gate", rename_all = "kebab-case")]
+pub enum PlannedGate {
+    Pull(Pull),
+    /// One for each member of a Patroni cluster that the step stops.
+    Patroni(MemberRule),
+    Probe(Probe),
+    Canary(Canary),
+}
+
+/// The pull of the new image before the change stops any task.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pull {
+    /// The nodes that may get a task. The scheduler chooses among them only later.
+    pub nodes: Vec<NodeId>,
+    /// Set if the operator asked for it; otherwise the change goes on where no job can be made.
+    #[serde(rename = "required")]
+    pub is_required: bool,
+}
+
+/// The tasks that go first. The engine has no canary: it is made of an update policy with the longest delay, which replaces one
+/// batch and then waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Canary {
+    pub tasks: u64,
+    /// The seconds after which the rest follows if nothing failed; `None` leaves that to an order.
+    pub release_after: Option<u64>,
+}
+
+impl PlannedGate {
+    /// Returns its line in the plan, if it has one of its own.
+    pub(super) fn describe(&self, step: &Step) -> Option<String> {
+        match self {
+            Self::Patroni(rule) if rule.switches_over => {
+                let name = rule.cluster.iter().find(|one| one.id == rule.service).map(|one| clean(&one.member));
+                Some(format!("switch the primary over from {}; writes pause for seconds", name.unwrap_or_default()))
+            }
+            Self::Probe(probe) if step.canary().is_none() => {
+                Some(format!("probe {probe} of each new task, after the update"))
+            }
+            Self::Canary(Canary { tasks, release_after }) => {
+                let probe = step.probe().map(|probe| format!(", probe {probe}")).unwrap_or_default();
+                let then = match release_after.map(Duration::from_secs) {
+                    None => "then it holds until you decide".to_owned(),
+                    Some(Duration::ZERO) => "the rest follows if it passes".to_owned(),
+                    Some(time) => format!("the rest follows after {} if nothing failed", span(time)),
+                };
+                Some(format!("canary: {tasks} of {} tasks first{probe}; {then}", step.effect.restarts))
+            }
+            Self::Pull(_) | Self::Patroni(_) | Self::Probe(_) => None,
+        }
+    }
+}
+
+impl Step {
+    /// Adds gates in the order in which they are asked: a canary is released only once all others have passed.
+    pub(crate) fn add_gates(&mut self, gates: impl IntoIterator<Item = PlannedGate>) {
+        self.gates.extend(gates);
+        self.gates.sort_by_key(|gate| match gate {
+            PlannedGate::Pull(_) => 0,
+            PlannedGate::Patroni(_) => 1,
+            PlannedGate::Canary(_) => 3,
+            PlannedGate::Probe(_) => 2,
+        });
+    }
+
+    pub fn pull(&self) -> Option<&Pull> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Pull(pull) = gate { Some(pull) } else { None })
+    }
+
+    pub fn members(&self) -> impl Iterator<Item = &MemberRule> {
+        self.gates.iter().filter_map(|gate| if let PlannedGate::Patroni(rule) = gate { Some(rule) } else { None })
+    }
+
+    pub fn probe(&self) -> Option<&Probe> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Probe(probe) = gate { Some(probe) } else { None })
+    }
+
+    pub fn canary(&self) -> Option<Canary> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Canary(canary) = gate { Some(*canary) } else { None })
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GateWait {
+    Pulls {
+        open: Vec<String>,
+        all: usize,
+    },
+    /// What a Patroni cluster lacks, as its report says.
+    Cluster(String),
+    Switchover {
+        from: String,
+        to: String,
+    },
+    /// `is_undecided` is set if the old tasks give the same answer.
+    Probe {
+        probe: Probe,
+        answer: ProbeAnswer,
+        is_undecided: bool,
+    },
+    ProbeNotAsked {
+        error: String,
+    },
+    OldServer {
+        host: String,
+    },
+    TwoServers {
+        host: String,
+    },
+}
+
+impl GateWait {
+    pub(crate) fn is_stuck(&self) -> bool {
+        matches!(self, Self::Probe { is_undecided: true, .. } | Self::ProbeNotAsked { .. })
+    }
+}
+
+impl fmt::Display for GateWait {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pulls { open, all } => {
+                write!(out, "pulling on {}; {} of {all} done", join_names(open, 4), all - open.len())
+            }
+            Self::Cluster(lack) => out.write_str(lack),
+            Self::Switchover { from, to } => write!(out, "switchover from {from} to {to}"),
+            Self::Probe { probe, answer, .. } => write!(out, "probe {probe} of a new task: {answer}"),
+            Self::ProbeNotAsked { error } => write!(out, "the probe cannot be asked: {error}"),
+            Self::OldServer { host } => {
+                write!(out, "waiting for the old task on {host} to stop: both would write to its database")
+            }
+            Self::TwoServers { host } => {
+                write!(out, "two servers run on one database; waiting for the old task on {host} to stop")
+            }
+        }
+    }
+}

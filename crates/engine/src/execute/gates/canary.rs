@@ -1,0 +1,180 @@
+//! The hold after a step's first tasks, and its release. The hold itself is a part of the step's POST.
+//!
+//! The slot says that a hold stands once it is in the spec, and that it is released before the POST that releases it. So a hold that
+//! is in the slot and not in the spec was replaced by another client.
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use pinnace_core::change::{
+    ChangeEventKind, EditedFieldsState, HoldState, OperatorCommand, Question, Verdict, describe_spread,
+};
+use pinnace_core::journal::{ChangeSlot, Direction, StepState};
+use pinnace_core::plan::Canary;
+use pinnace_core::swarm::{Service, TaskState};
+use pinnace_core::text::problem::Problem;
+
+use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use crate::docker::{ServiceRevision, UpdateCredentials};
+use crate::execute::drivers::spec_edit::{self, Revision as _, watch::Watch};
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+
+/// The interval between two comparisons.
+const COMPARED: Duration = Duration::from_secs(10);
+
+pub(super) struct CanaryGate {
+    canary: Canary,
+    /// Since when the canary has settled.
+    since: Option<Duration>,
+    compared: Option<Duration>,
+    /// The most new tasks that the operator knows of.
+    told: u64,
+}
+
+impl Gate for CanaryGate {
+    fn after<'a>(
+        &'a mut self,
+        run: &'a mut ChangeRun,
+        watch: &'a mut Watch<'_>,
+        sight: &'a mut Sight<'_>,
+    ) -> Ruled<'a> {
+        Box::pin(async move {
+            let service = sight.look.service;
+            match run.progress.hold(watch.turn.at) {
+                _ if watch.turn.direction == Direction::Back => Ok(Ruling::Pass),
+                HoldState::Standing | HoldState::Ordered if service.is_held() => self.keep(run, watch, sight).await,
+                HoldState::Standing | HoldState::Ordered => Ok(Ruling::Superseded(replaced(service))),
+                _ if !service.is_held() || sight.look.spot != EditedFieldsState::Target => Ok(Ruling::Pass),
+                HoldState::None => set_hold(run, watch.turn.at, HoldState::Standing).await,
+                HoldState::Released | HoldState::Overruled => release(run, sight.revision).await,
+            }
+        })
+    }
+
+    /// Marks a hold that another client has replaced; otherwise puts its question again, which the order of the takeover answers.
+    fn take_over<'a>(
+        &'a self,
+        run: &'a mut ChangeRun,
+        turn: Turn<'a>,
+        slot: &'a ChangeSlot,
+    ) -> BoxFuture<'a, Result<(), LeaseLost>> {
+        Box::pin(async move {
+            let Some(image) = turn.step.image() else { return Ok(()) };
+            if slot.held_unit() != Some(turn.at) {
+                return Ok(());
+            }
+            let problem = match spec_edit::read(image, run, &mut 0).await? {
+                Some(now) if now.service.is_held() && now.fields(turn) == EditedFieldsState::Target => {
+                    run.emit(ChangeEventKind::Asked { question: Question::Held { unit: turn.at } });
+                    return Ok(());
+                }
+                Some(now) => replaced(&now.service),
+                None => ServiceRevision::removed(),
+            };
+            run.fail(turn.at, problem);
+            run.mark(turn.at, StepState::Superseded, None).await?;
+            run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
+            Ok(())
+        })
+    }
+}
+
+impl CanaryGate {
+    pub(super) fn new(canary: Canary) -> Self {
+        Self { canary, since: None, compared: None, told: canary.tasks }
+    }
+
+    /// Keeps a hold until it is released or given up. Tasks that still start, or that fail, are left to the usual watch.
+    async fn keep(
+        &mut self,
+        run: &mut ChangeRun,
+        watch: &mut Watch<'_>,
+        sight: &Sight<'_>,
+    ) -> Result<Ruling, LeaseLost> {
+        let Sight { look, verdict, proof, .. } = sight;
+        let unit = watch.turn.at;
+        let new = look
+            .tasks
+            .iter()
+            .filter(|task| task.desired <= TaskState::Running && look.service.is_up_to_date(task))
+            .count() as u64;
+        if new > self.told {
+            self.told = new;
+            watch.note(run, describe_spread(new, self.canary.tasks));
+        }
+        let is_up = *verdict == Verdict::Converged;
+        if !is_up && (self.since.is_none() || !matches!(verdict, Verdict::Pending(_))) {
+            return Ok(Ruling::Pass);
+        }
+        let is_ordered = run.progress.hold(unit) == HoldState::Ordered;
+        let now = watch.began + look.waited;
+        if self.since.is_none() {
+            watch.moves_on(run, None, now);
+            if !is_ordered && !watch.has_settled::<ServiceRevision>(run, &look.service.id, now).await {
+                return Ok(Ruling::Hold);
+            }
+        }
+        if run.progress.order == Some(OperatorCommand::Stop) || proof.is_undecided {
+            self.canary.release_after = None;
+        }
+        let held_for = now.saturating_sub(*self.since.get_or_insert(now)).as_secs();
+        if is_up && (is_ordered || self.canary.release_after.is_some_and(|seconds| held_for >= seconds)) {
+            if run.progress.asking.is_some() {
+                run.emit(ChangeEventKind::Withdrawn);
+            }
+            return set_hold(run, unit, if proof.is_undecided { HoldState::Overruled } else { HoldState::Released })
+                .await;
+        }
+        if self.compared.is_none_or(|last| now >= last + COMPARED) {
+            self.compared = Some(now);
+            if let Some(query) = watch.turn.step.comparison_query()
+                && let Some(comparison) = run.cluster.compare(&query, proof.answers.clone()).await
+            {
+                run.emit(ChangeEventKind::Compared { unit, comparison });
+            }
+        }
+        if !is_ordered && run.progress.asking.is_none() {
+            run.emit(ChangeEventKind::Asked { question: Question::Held { unit } });
+        }
+        let is_attended = run.options.mode.asks && !run.is_unattended && !run.orders.is_closed();
+        if self.canary.release_after.is_none() && !is_ordered && !is_attended {
+            run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
+            return Ok(Ruling::Yield);
+        }
+        watch.rest = Some(AGAIN);
+        Ok(Ruling::Hold)
+    }
+}
+
+fn replaced(service: &Service) -> Problem {
+    ServiceRevision::overtaken(format!("another client deployed {} during the hold, which ended it", service.image()))
+}
+
+async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<Ruling, LeaseLost> {
+    run.write(move |labels| {
+        labels.set_hold(unit, state);
+        labels.post = None;
+    })
+    .await?;
+    run.emit(ChangeEventKind::Hold { unit, state });
+    Ok(Ruling::Hold)
+}
+
+/// Posts the policy by which the other tasks follow. The next reading shows whether that worked.
+async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, LeaseLost> {
+    let why = match now.released() {
+        Err(why) => why,
+        Ok(update) => {
+            if run.add_policy(&update) {
+                run.write(|_| ()).await?;
+            }
+            run.keeper.fresh().await?;
+            match run.cluster.docker.post_update(now, &update, &UpdateCredentials::Stored).await {
+                Err(fault) if fault.is_final() => fault.why(),
+                _ => return Ok(Ruling::Hold),
+            }
+        }
+    };
+    Ok(Ruling::Fail(Problem::new(format!("the hold cannot be released: {why}"), "read the message, then plan again")))
+}

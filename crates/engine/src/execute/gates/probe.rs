@@ -1,0 +1,133 @@
+//! The probe: tasks that have converged count only once each of them passes it.
+
+use std::time::Duration;
+
+use pinnace_core::change::{HoldState, Probe, ProbeAnswer, ServiceObservation, Verdict};
+use pinnace_core::journal::Direction;
+use pinnace_core::plan::GateWait;
+use pinnace_core::swarm::TaskState;
+use pinnace_core::text::problem::Problem;
+
+use super::{Gate, Ruled, Ruling, Sight};
+use crate::docker::Job;
+use crate::execute::drivers::spec_edit::watch::Watch;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::ChangeRun;
+
+/// The interval between two probes while they fail, and while they pass or decide nothing in a hold.
+const FAILING: Duration = Duration::from_secs(1);
+const HELD: Duration = Duration::from_secs(10);
+/// The time for which a task may answer wrongly. One that may be starting has the time after which a step is stuck.
+const GRACE: Duration = Duration::from_secs(10);
+/// The most old tasks that are asked for comparison.
+const CONTROLS: usize = 2;
+
+pub(super) struct ProbeGate {
+    probe: Probe,
+    last: Round,
+    /// What the operator was last told to be undecided.
+    told: Option<GateWait>,
+}
+
+/// One probe of all new tasks.
+#[derive(Default)]
+struct Round {
+    tasks: Vec<String>,
+    at: Duration,
+    answers: [Vec<ProbeAnswer>; 2],
+    wait: Option<GateWait>,
+    /// Since when these tasks have not passed.
+    failing_since: Duration,
+    /// Set if they have ever passed.
+    has_passed: bool,
+}
+
+impl Gate for ProbeGate {
+    fn after<'a>(
+        &'a mut self,
+        run: &'a mut ChangeRun,
+        watch: &'a mut Watch<'_>,
+        sight: &'a mut Sight<'_>,
+    ) -> Ruled<'a> {
+        Box::pin(async move {
+            let hold = run.progress.hold(watch.turn.at);
+            let is_up = sight.verdict == Verdict::Converged && !watch.up.value.is_empty();
+            let applies = is_up && watch.turn.direction == Direction::Forward && hold != HoldState::Overruled;
+            let now = run.now();
+            let fails = self.last.wait.is_some();
+            let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
+            let is_due = now >= self.last.at + interval && (hold.stands() || fails);
+            if applies && (is_due || self.last.tasks != watch.up.value) {
+                self.last = self.ask(run, &sight.look, watch.up.value.clone()).await?;
+            }
+            sight.proof.answers.clone_from(&self.last.answers);
+            sight.proof.is_probed = self.last.has_passed && self.last.wait.is_none();
+            let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(Ruling::Pass) };
+
+            let may_start =
+                !self.last.has_passed && matches!(wait, GateWait::Probe { answer, .. } if answer.may_be_starting());
+            let is_late =
+                now.saturating_sub(self.last.failing_since) >= if may_start { run.options.stuck } else { GRACE };
+            let doubt = match &wait {
+                GateWait::Probe { is_undecided: false, .. } if is_late => {
+                    let hint = "`l` (`pinnace logs`) shows what the task said";
+                    return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
+                }
+                GateWait::Probe { is_undecided: false, .. } => return Ok(Ruling::Wait(wait)),
+                GateWait::Probe { probe, answer, .. } => {
+                    format!("probe {probe} decides nothing: the old tasks fail it too ({answer})")
+                }
+                not_asked => not_asked.to_string(),
+            };
+            // In a hold, the operator decides what the probe cannot.
+            if !(hold == HoldState::Ordered || (hold.stands() && is_late)) {
+                return Ok(Ruling::Wait(wait));
+            }
+            if self.told.replace(wait) != self.told {
+                watch.note(run, doubt);
+            }
+            sight.proof.is_undecided = true;
+            Ok(Ruling::Pass)
+        })
+    }
+}
+
+impl ProbeGate {
+    pub(super) fn new(probe: Probe) -> Self {
+        Self { probe, last: Round::default(), told: None }
+    }
+
+    async fn ask(
+        &self,
+        run: &mut ChangeRun,
+        look: &ServiceObservation<'_>,
+        tasks: Vec<String>,
+    ) -> Result<Round, LeaseLost> {
+        let running = look.tasks.iter().filter(|task| task.desired == TaskState::Running && task.state == task.desired);
+        let mut asked = tasks.clone();
+        asked.extend(running.filter(|task| !look.is_fresh(task)).take(CONTROLS).map(|task| task.id.clone()));
+        let job = Job {
+            name: run.announce_job("probe").await?,
+            change: run.record.change.to_string(),
+            image: Some(run.options.probe_image.clone()),
+            ..Job::default()
+        };
+        let mut round = Round { tasks, ..Round::default() };
+        match run.cluster.probe(&self.probe, (&look.service.id, &asked), job).await {
+            Err(error) => round.wait = Some(GateWait::ProbeNotAsked { error }),
+            Ok(mut new) => {
+                let old = new.split_off(round.tasks.len());
+                if let Some(answer) = new.iter().copied().filter(|answer| !answer.passes()).min() {
+                    let is_undecided = !old.is_empty() && old.iter().all(|other| *other == answer);
+                    round.wait = Some(GateWait::Probe { probe: self.probe.clone(), answer, is_undecided });
+                }
+                round.answers = [new, old];
+            }
+        }
+        let is_same = self.last.tasks == round.tasks;
+        round.at = run.now();
+        round.has_passed = round.wait.is_none() || (is_same && self.last.has_passed);
+        round.failing_since = if is_same && self.last.wait.is_some() { self.last.failing_since } else { round.at };
+        Ok(round)
+    }
+}

@@ -1,0 +1,222 @@
+//! The pull of a change's images on all nodes that may get a task, before its first task stops.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use pinnace_core::change::{AssignedNode, ChangeEventKind, OperatorCommand, StepPhase, TaskLine, for_failure};
+use pinnace_core::image::ImageRef;
+use pinnace_core::journal::{Direction, StepState};
+use pinnace_core::plan::{GateWait, Step};
+use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::swarm::{Node, Task, TaskState, is_about_image};
+use pinnace_core::text::name_list::plural;
+use pinnace_core::text::problem::Problem;
+use pinnace_core::time::span;
+
+use super::Gate;
+use crate::docker::TaskFilter;
+use crate::execute::drivers::service::{explain_pull, patiently};
+use crate::execute::drivers::spec_edit::watch::BY_ITSELF;
+use crate::execute::lease::LeaseLost;
+use crate::execute::run::{ChangeRun, Turn};
+
+const LOOK: Duration = Duration::from_millis(250);
+const AT_ONCE: usize = 16;
+
+pub(super) struct PullGate;
+
+/// The pull of one image on one node.
+struct NodePull {
+    image: String,
+    node: Node,
+    /// The steps that need it.
+    steps: Vec<usize>,
+    is_required: bool,
+    state: PullState,
+}
+
+#[derive(PartialEq)]
+enum PullState {
+    Queued,
+    Running { job: ServiceId, since: Duration },
+    Pulled,
+    LeftOut,
+}
+
+enum Outcome {
+    Pulled(Vec<NodePull>),
+    Failed { at: usize, problem: Problem },
+    CalledOff,
+}
+
+impl Gate for PullGate {
+    /// The first step pulls for all, so that the nodes work at the same time.
+    fn prepare<'a>(&'a self, run: &'a mut ChangeRun, turn: Turn<'a>) -> BoxFuture<'a, Result<bool, LeaseLost>> {
+        Box::pin(async move {
+            let mut steps = run.steps_in(|state| state == StepState::Untouched);
+            steps.retain(|(_, step)| step.pull().is_some());
+            if steps.iter().any(|(at, _)| *at < turn.at) {
+                return Ok(true);
+            }
+            let began = run.now();
+            let outcome = match patiently("the nodes", || run.cluster.docker.nodes()).await {
+                Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
+                Err(problem) => Outcome::Failed { at: turn.at, problem },
+            };
+            run.remove_jobs().await;
+            for (at, _) in &steps {
+                run.show_wait(*at, None, Vec::new());
+            }
+            let pulls = match outcome {
+                Outcome::Pulled(pulls) => pulls,
+                Outcome::CalledOff => return Ok(false),
+                Outcome::Failed { at, problem } => {
+                    run.fail(at, problem.causing("no task was stopped"));
+                    run.mark(at, StepState::RolledBack, run.doubt).await?;
+                    run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
+                    return Ok(false);
+                }
+            };
+            let took = span(run.now().saturating_sub(began));
+            for (at, _) in steps {
+                let count =
+                    pulls.iter().filter(|one| one.steps.contains(&at) && one.state == PullState::Pulled).count();
+                if count > 0 {
+                    run.note(at, format!("pulled first on {count} {}, in {took}", plural(count, "node")));
+                }
+            }
+            Ok(true)
+        })
+    }
+}
+
+async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<Outcome, LeaseLost> {
+    let docker = run.cluster.docker.clone();
+    let prefix = run.announce_job("pull").await?;
+    let steps: BTreeSet<usize> = pulls.iter().flat_map(|one| one.steps.clone()).collect();
+    for &unit in &steps {
+        run.emit(ChangeEventKind::Phase { unit, phase: StepPhase::Verify, direction: Direction::Forward });
+    }
+    loop {
+        let mut jobs = Vec::new();
+        for (nth, pull) in pulls.iter_mut().enumerate().filter(|(_, one)| one.is_open()).take(AT_ONCE) {
+            if pull.state == PullState::Queued
+                && let Some(problem) = pull.start(run, &format!("{prefix}-{}", nth + 1)).await?
+            {
+                return Ok(Outcome::Failed { at: pull.steps[0], problem });
+            }
+            if let PullState::Running { job, .. } = &pull.state {
+                jobs.push(job.clone());
+            }
+        }
+        if !pulls.iter().any(NodePull::is_open) {
+            return Ok(Outcome::Pulled(pulls));
+        }
+        for at in &steps {
+            let own = pulls.iter().filter(|one| one.steps.contains(at));
+            let open: Vec<_> = own.clone().filter(|one| one.is_open()).map(|one| one.node.hostname.clone()).collect();
+            let lines: Vec<_> = own.map(NodePull::line).collect();
+            run.show_wait(*at, (!open.is_empty()).then_some(GateWait::Pulls { open, all: lines.len() }), lines);
+        }
+        if run.is_called_off_after(LOOK, Direction::Forward).await? {
+            return Ok(Outcome::CalledOff);
+        }
+        let read = tokio::try_join!(docker.tasks(TaskFilter::History(&jobs)), docker.nodes());
+        match &read {
+            Ok(_) => run.trouble(""),
+            Err(fault) => run.report_fault(fault),
+        }
+        let (tasks, nodes) = read.unwrap_or_default();
+        for pull in &mut pulls {
+            if let Some(problem) = pull.judge(run, &tasks, &nodes).await {
+                return Ok(Outcome::Failed { at: pull.steps[0], problem });
+            }
+        }
+    }
+}
+
+impl NodePull {
+    fn is_open(&self) -> bool {
+        matches!(self.state, PullState::Queued | PullState::Running { .. })
+    }
+
+    fn line(&self) -> TaskLine {
+        let state = match self.state {
+            PullState::Queued | PullState::Running { .. } => "pulling",
+            PullState::Pulled => "pulled",
+            PullState::LeftOut => "left out",
+        };
+        TaskLine { node: self.node.hostname.clone(), state: state.to_owned(), fresh: true, ..TaskLine::default() }
+    }
+
+    async fn start(&mut self, run: &mut ChangeRun, name: &str) -> Result<Option<Problem>, LeaseLost> {
+        let login = match ImageRef::parse(&self.image) {
+            Ok(image) => run.cluster.credentials().header(&image).await.ok().flatten(),
+            Err(_) => None,
+        };
+        run.keeper.fresh().await?;
+        let docker = &run.cluster.docker;
+        match docker.start_pull((name, &run.record.change), &self.image, &self.node.id, login.as_ref()).await {
+            Ok(job) => self.state = PullState::Running { job, since: run.now() },
+            Err(fault) if self.is_required => {
+                let why = format!("no job can pull: {}", fault.why());
+                return Ok(Some(Problem::new(why, "plan without pulling first")));
+            }
+            Err(fault) => {
+                self.state = PullState::LeftOut;
+                run.note(self.steps[0], format!("the image is not pulled first: {}", fault.why()));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn judge(&mut self, run: &ChangeRun, tasks: &[Task], nodes: &[Node]) -> Option<Problem> {
+        use TaskState::{Complete, Failed, Ready, Rejected, Running, Starting};
+        let PullState::Running { job, since } = &self.state else { return None };
+        let host = self.node.hostname.clone();
+        let limit = run.options.stuck.saturating_mul(BY_ITSELF);
+        match tasks.iter().find(|task| task.service == *job) {
+            Some(Task { state: Rejected, error, .. }) => {
+                let problem = Problem::new(format!("{host} cannot pull the image: {error}"), for_failure(error));
+                if !is_about_image(error) {
+                    return Some(problem);
+                }
+                let node = AssignedNode { name: host, platform: Some(self.node.platform.clone()) };
+                return Some(explain_pull(&run.cluster, &self.image, &node, problem).await);
+            }
+            Some(Task { state: Ready | Starting | Running | Complete | Failed, .. }) => self.state = PullState::Pulled,
+            _ if nodes.iter().any(|node| node.id == self.node.id && !node.takes_tasks()) => {
+                self.state = PullState::LeftOut;
+            }
+            _ if run.now().saturating_sub(*since) > limit => {
+                let hint = "look at that node's way to the registry; `--stuck` allows five times its value";
+                return Some(Problem::new(format!("{host} has not pulled the image in {}", span(limit)), hint));
+            }
+            _ => {}
+        }
+        None
+    }
+}
+
+/// Returns each pull that the steps need, once.
+fn by_node(steps: &[(usize, Step)], nodes: &[Node]) -> Vec<NodePull> {
+    let mut pulls: Vec<NodePull> = Vec::new();
+    for (at, step) in steps {
+        let Some((planned, image)) = step.pull().zip(step.image()) else { continue };
+        for node in nodes.iter().filter(|node| planned.nodes.contains(&node.id) && node.takes_tasks()) {
+            match pulls.iter_mut().find(|one| one.image == image.to.image && one.node.id == node.id) {
+                Some(pull) => pull.steps.push(*at),
+                None => pulls.push(NodePull {
+                    image: image.to.image.clone(),
+                    node: node.clone(),
+                    steps: vec![*at],
+                    is_required: planned.is_required,
+                    state: PullState::Queued,
+                }),
+            }
+        }
+    }
+    pulls.sort_by(|one, other| one.node.hostname.cmp(&other.node.hostname));
+    pulls
+}

@@ -1,0 +1,35 @@
+//! The helper jobs of a change. The slot names one before it is made, so that any owner knows to look for them.
+
+use super::lease::LeaseLost;
+use super::run::ChangeRun;
+use crate::docker::DockerError;
+
+impl ChangeRun {
+    /// Returns the name for a job, once the slot has it and the lease is fresh.
+    pub(super) async fn announce_job(&mut self, purpose: &str) -> Result<String, LeaseLost> {
+        let name = format!("pinnace-{}-{purpose}", self.record.change);
+        if self.keeper.stored().job().as_ref() != Some(&name) {
+            let name = name.clone();
+            self.write(move |labels| labels.announce_job(&name)).await?;
+        }
+        self.keeper.fresh().await?;
+        Ok(name)
+    }
+
+    pub(super) async fn remove_jobs(&mut self) {
+        if self.keeper.stored().job().is_none() {
+            return;
+        }
+        let removed = async {
+            for (name, change) in self.cluster.docker.jobs().await? {
+                if change == *self.record.change {
+                    self.cluster.docker.remove_job(&name).await?;
+                }
+            }
+            Ok::<(), DockerError>(())
+        };
+        if let Err(fault) = removed.await {
+            self.trouble(&format!("a job may be left ({}): `pinnace journal repair` removes it", fault.why()));
+        }
+    }
+}

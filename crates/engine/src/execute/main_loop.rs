@@ -1,0 +1,151 @@
+//! The main loop of a change: it does what `next` decides, until the change ends or is left to another owner.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::gates::Gates;
+use super::lease::LeaseLost;
+use super::run::ChangeRun;
+use pinnace_core::change::{ChangeEventKind, Decision, OperatorCommand, Question, next};
+use pinnace_core::journal::local_log::LoggedEventKind;
+use pinnace_core::journal::{ChangeState, Direction, StepState};
+use pinnace_core::plan::Inverse;
+
+/// The time limit for pruning the journal after a change; the next change prunes the rest.
+const PRUNING: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RunOutcome {
+    /// The change has ended in this terminal state.
+    Ended(ChangeState),
+    /// The change was detached before its end; any operator can take it over.
+    Detached,
+    /// Another owner has the change, or its slot was removed; the text says which.
+    Lost(String),
+    /// The swarm accepts no writes, so the change stays unfinished; the text is the last error.
+    Unfinished(String),
+}
+
+impl ChangeRun {
+    /// Waits until the record can be read, and writes it again if it is missing.
+    ///
+    /// Without its record nobody could take the change over, so the first step has to wait for it.
+    pub(super) async fn record_is_there(&mut self) -> Result<(), LeaseLost> {
+        loop {
+            match self.cluster.journal.record(&self.record.change).await {
+                Ok(Some(_)) => return Ok(()),
+                Ok(None) => drop(self.cluster.journal.put_record(&self.record).await),
+                Err(_) => {}
+            }
+            tokio::time::sleep(Duration::from_millis(300)).await;
+            self.report_slow_slot().await?;
+        }
+    }
+
+    /// Runs until the end, a detachment or the loss of the lease.
+    pub(super) async fn carry_on(&mut self) -> Result<RunOutcome, LeaseLost> {
+        let mut is_prepared = false;
+        loop {
+            self.take_orders();
+            match next(&self.record.plan, &self.progress, self.options.mode) {
+                // The result of a POST in doubt decides the outcome.
+                Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => drop(self.settle_doubt().await?),
+                Decision::End(_) | Decision::EndKeeping(_) if !self.policies.is_empty() => {
+                    self.restore_policies_or_detach().await?;
+                }
+                Decision::Forward(at) if !is_prepared && self.state_of(at) == StepState::Untouched => {
+                    is_prepared = Gates::prepare(self).await?;
+                }
+                Decision::Forward(at) => self.take_step(at, Direction::Forward).await?,
+                Decision::RollBack(at) => self.take_step(at, Direction::Back).await?,
+                Decision::Ask(question) => self.ask(question).await?,
+                Decision::End(state) => return self.end(state, &[]).await,
+                Decision::EndKeeping(kept) => return self.end(ChangeState::Partial, &kept).await,
+                Decision::Detach => return self.detach().await,
+            }
+        }
+    }
+
+    pub(super) fn lease_lost(&mut self, lost: LeaseLost) -> RunOutcome {
+        match lost {
+            LeaseLost::TakenOver(why) => {
+                self.emit(ChangeEventKind::Lost { why: why.clone() });
+                RunOutcome::Lost(why)
+            }
+            LeaseLost::Stuck(why) => {
+                self.emit(ChangeEventKind::Trouble {
+                    text: format!("no write was answered ({why}); the change stays unfinished"),
+                });
+                RunOutcome::Unfinished(why)
+            }
+        }
+    }
+
+    /// Asks a question, which the slot shows too, and waits for an order. If the console is gone, the change is detached.
+    async fn ask(&mut self, question: Question) -> Result<(), LeaseLost> {
+        self.emit(ChangeEventKind::Asked { question });
+        self.write_question().await?;
+        while !self.is_unattended {
+            match tokio::time::timeout(Duration::from_secs(1), self.orders.recv()).await {
+                Ok(Some(order)) => {
+                    self.obey(order);
+                    return Ok(());
+                }
+                Ok(None) => break,
+                Err(_) => self.report_slow_slot().await?,
+            }
+        }
+        self.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
+        Ok(())
+    }
+
+    /// Ends the change. One slot write stores the outcome and releases the lease; local log, event log and pruning
+    /// are best effort. `kept` are the steps that an automatic rollback left as they are.
+    async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<RunOutcome, LeaseLost> {
+        self.remove_jobs().await;
+        let mut plan = self.record.plan.clone();
+        if state == ChangeState::Partial {
+            // The others are as they were before the change.
+            let mut at = 0..;
+            plan.steps.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
+        }
+        let mut parts = vec![format!("{}: {}", state.label(), plan.summary())];
+        let mut reasons = BTreeSet::new();
+        for &at in kept {
+            let Inverse::OnOrder(reason) = self.record.plan.steps[at].inverse() else { continue };
+            let note = format!("not rolled back, because {reason}");
+            if reasons.insert(reason) {
+                parts.push(note.clone());
+            }
+            self.note(at, note);
+        }
+        let summary = parts.join("; ");
+        let ended = ChangeEventKind::Ended { state, text: summary.clone() };
+        self.progress.answered.clear();
+        self.write(move |labels| {
+            labels.state = state;
+            labels.post = None;
+            labels.set_question(None, summary);
+            labels.set_execution(None);
+        })
+        .await?;
+        self.emit(ended);
+        self.log_locally(LoggedEventKind::End { state }).await;
+        let _ = self.cluster.journal.put_log(&self.record.change, &self.keeper.stored().owner, &self.log).await;
+        let _ = tokio::time::timeout(PRUNING, self.cluster.journal.prune()).await;
+        Ok(RunOutcome::Ended(state))
+    }
+
+    async fn detach(&mut self) -> Result<RunOutcome, LeaseLost> {
+        self.settle_doubt().await?;
+        let owner = self.keeper.stored().owner;
+        self.write(|labels| {
+            labels.state = ChangeState::Detached;
+            labels.owner = String::new();
+            labels.home = String::new();
+        })
+        .await?;
+        let _ = self.cluster.journal.put_log(&self.record.change, &owner, &self.log).await;
+        Ok(RunOutcome::Detached)
+    }
+}

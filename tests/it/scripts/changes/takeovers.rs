@@ -1,0 +1,87 @@
+//! What the journal keeps for the next owner: the policy of the execution, and the gates of each step.
+
+use base64::Engine as _;
+use serde_json::json;
+
+use crate::scripts::history::journal_faults::store;
+use crate::scripts::revisions::{newest_change, says};
+use crate::scripts::*;
+
+/// Updates `shop_a` and stops before `shop_b`; returns the change.
+async fn begin(swarm: &Swarm, tag_of_b: &str, options: &[&str]) -> String {
+    let pins = [format!("--pin=a={HUB}/app:2"), format!("--pin=b={HUB}/app:{tag_of_b}")];
+    let operator = swarm.at("node-1");
+    operator.run(&[&["apply", "shop", &pins[0], &pins[1], "--ack", "--step"], options].concat()).await.exit(5);
+    newest_change(&operator, "shop").await.unwrap()["id"].as_str().unwrap().to_owned()
+}
+
+async fn record(swarm: &Swarm, change: &str) -> Value {
+    let (_, body) = swarm.ask("node-1", Method::GET, &format!("/configs/pinnace.r.{change}"), &[]).await;
+    let config: Value = serde_json::from_str(&body).unwrap();
+    let data = base64::engine::general_purpose::STANDARD.decode(config["Spec"]["Data"].as_str().unwrap()).unwrap();
+    serde_json::from_slice(&data).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_reaction_to_a_failure_outlasts_its_owner() {
+    for (first, then, format, stays) in [
+        ("--on-failure=stop", "--ack", 4, true),
+        ("--on-failure=continue", "--ack", 4, true),
+        ("--on-failure=roll-back-unit", "--ack", 4, true),
+        ("--on-failure=roll-back-all", "--ack", 1, false),
+        ("--on-failure=stop", "--on-failure=roll-back-all", 4, false),
+    ] {
+        let swarm = Swarm::start();
+        let change = begin(&swarm, "bad", &[first]).await;
+        assert_eq!(record(&swarm, &change).await["v"], format, "{first}");
+        swarm.at("node-2").run(&["resume", &change, "--continue", then]).await.exit(if stays { 5 } else { 1 });
+        assert_eq!(swarm.spec("shop_a").await.contains("app:2"), stays, "{first}, then {then}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reaction_that_a_takeover_chose_outlasts_that_owner_too() {
+    let swarm = Swarm::start();
+    let change = begin(&swarm, "bad", &[]).await;
+    let killed = swarm
+        .behind("node-2", |call, _| if call.what().starts_with("slot running dp") { Act::Kill } else { Act::Pass });
+    assert_eq!(killed.run(&["resume", &change, "--continue", "--on-failure=stop"]).await.code, None);
+    let third = swarm.at("node-1");
+    assert_eq!(third.given.cluster.journal.slots().await.unwrap()[0].v, 4, "an older program must not resume it");
+    third.run(&["resume", &change, "--continue"]).await.exit(5);
+    assert!(swarm.spec("shop_a").await.contains("app:2"));
+    assert_eq!(third.given.cluster.journal.slots().await.unwrap()[0].v, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_time_to_settle_holds_for_the_way_forward_only() {
+    for (order, is_long) in [("--continue", true), ("--roll-back", false)] {
+        let swarm = Swarm::start();
+        let change = begin(&swarm, "2", &["--settle=90"]).await;
+        let said = swarm.at("node-2").run(&["resume", &change, order]).await.exit(0);
+        assert_eq!(said.took.as_secs() >= 90, is_long, "{said:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unknown_gate_or_policy_is_shown_and_never_resumed() {
+    for (place, value) in [
+        ("/plan/units/1/gates", json!([{ "gate": "backup", "age": 60 }])),
+        ("/policy/on_failure", json!("retry")),
+        ("/policy", json!({ "window": "night" })),
+    ] {
+        let swarm = Swarm::start();
+        let change = begin(&swarm, "2", &["--on-failure=stop"]).await;
+        let mut newer = record(&swarm, &change).await;
+        *newer.pointer_mut(place).unwrap() = value;
+        swarm.ask("node-1", Method::DELETE, &format!("/configs/pinnace.r.{change}"), &[]).await;
+        store(&swarm, &format!("pinnace.r.{change}"), &json!({}), &newer.to_string());
+        let operator = swarm.at("node-2");
+        for order in ["--continue", "--roll-back", "--keep"] {
+            let said = operator.run(&["resume", &change, order]).await.exit(3);
+            says(&said, "a newer pinnace");
+            says(&said, "shop_b");
+        }
+        assert!(operator.writes().is_empty(), "{place}");
+    }
+}
