@@ -3,8 +3,9 @@
 use base64::Engine as _;
 use serde_json::json;
 
+use crate::scripts::databases::says;
 use crate::scripts::history::journal_faults::store;
-use crate::scripts::revisions::{newest_change, says};
+use crate::scripts::revisions::newest_change;
 use crate::scripts::*;
 
 /// Updates `shop_a` and stops before `shop_b`; returns the change.
