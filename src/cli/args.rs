@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use super::help;
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use pinnace_core::change::Probe;
-use pinnace_core::plan::CareOptions;
 use pinnace_core::plan::finding::Code;
-use pinnace_core::plan::{GUESSES, PartChoice, RollbackOptions};
+use pinnace_core::plan::{CareOptions, GUESSES, PartChoice, RollbackOptions};
 use pinnace_core::swarm::logs::parse_seconds;
 
 /// Console for Docker Swarm images: pin, plan, apply, watch, roll back

@@ -15,13 +15,11 @@ use crate::observe::histories_of;
 use crate::registry::{LayerLimits, RegistryClient};
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{
-    Fact, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError, PackageList,
-    ResolvedImage, Tags,
+    Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
+    PackageList, ResolvedImage, Tags, VersionManifest,
 };
-use pinnace_core::image::registry::{FactQuery, VersionManifest};
 use pinnace_core::pins::PinDoc;
-use pinnace_core::plan::check;
-use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, plan};
+use pinnace_core::plan::{Goal, PlanDraft, PlanOptions, check, plan};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::world::{Observation, World};
 

@@ -132,8 +132,7 @@ pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
 ///
 /// Ids come from an engine; none may point outside of its folder.
 pub fn safe_name(id: &str) -> String {
-    let plain = |b: u8| b.is_ascii_alphanumeric() || b == b'-' || b == b'_';
-    if !id.is_empty() && id.len() <= 64 && id.bytes().all(plain) {
+    if !id.is_empty() && id.len() <= 64 && id.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_') {
         id.to_owned()
     } else {
         format!("x-{}", &hex(&Sha256::digest(id.as_bytes()))[..20])

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use pinnace_core::change::ComparisonQuery;
-use pinnace_core::change::{Comparison, LogCount, Probe, ProbeAnswer, Side};
+use pinnace_core::change::{Comparison, ComparisonQuery, LogCount, Probe, ProbeAnswer, Side};
 use pinnace_core::image::ImageRef;
 use pinnace_core::swarm::Node;
 use pinnace_core::swarm::id::ServiceId;

@@ -20,9 +20,8 @@ use pinnace_core::plan::{
     Goal, Plan, PlanKind, PlanOptions, RedeployImage, RollbackChoice, RollbackOptions, Scope, Step, Target,
 };
 use pinnace_core::settings::default_policy;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
+use pinnace_core::swarm::{GroupKey, selector};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::execute::{

@@ -9,12 +9,10 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out::{Out, counted};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::pins;
-use pinnace_core::plan::check;
 use pinnace_core::plan::finding::{Code, Finding, Severity, gathered};
-use pinnace_core::plan::{Goal, PlanOptions, Scope};
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::selector;
+use pinnace_core::plan::{Goal, PlanOptions, Scope, check};
 use pinnace_core::swarm::world::World;
+use pinnace_core::swarm::{GroupKey, selector};
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
 pub async fn run(cli: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {

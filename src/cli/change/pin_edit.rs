@@ -11,9 +11,8 @@ use pinnace_core::pins::{self, PinScope};
 use pinnace_core::plan::Scope;
 use pinnace_core::plan::check::{first_names, members};
 use pinnace_core::plan::finding::Finding;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::swarm::{GroupKey, GroupKind, selector};
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::text_files::{FileKind, name_of, read_text};
 

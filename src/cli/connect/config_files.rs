@@ -118,8 +118,7 @@ fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)
 /// Returns whether a file was never put there. One behind a broken link, or in a folder that may not be read, may have guards.
 fn is_absent(path: &Path) -> bool {
     let is_missing = |error: std::io::Error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
-    let is_broken_link = |part: &Path| part.is_symlink() && !part.exists();
-    path.symlink_metadata().is_err_and(is_missing) && !path.ancestors().any(is_broken_link)
+    path.symlink_metadata().is_err_and(is_missing) && !path.ancestors().any(|part| part.is_symlink() && !part.exists())
 }
 
 #[cfg(test)]

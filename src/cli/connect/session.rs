@@ -97,8 +97,7 @@ impl Session {
 
     /// Opens a session like [`Session::open`] with this configuration, on the first of several clusters.
     pub fn configured(cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
-        let given = || clusters::given(&cli.common, &cli.given).into_iter().next();
-        let choice = match cli.choice.clone().or_else(given) {
+        let choice = match cli.choice.clone().or_else(|| clusters::given(&cli.common, &cli.given).into_iter().next()) {
             Some(choice) => choice,
             None => clusters::one(&cli.common, &config.settings)?,
         };

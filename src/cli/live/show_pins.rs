@@ -10,8 +10,7 @@ use pinnace_core::pins::export;
 use pinnace_core::pins::export::{FixFormat, PermanentFix};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::selector;
-use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of};
+use pinnace_core::swarm::{GroupKey, GroupKind, Service, member_of, selector};
 
 #[derive(Serialize)]
 struct PinsReport {

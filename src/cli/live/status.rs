@@ -11,9 +11,8 @@ use pinnace_core::history::{NodeCondition, changed_since_good};
 use pinnace_core::image::digest_of;
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of};
+use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of, selector};
 use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{

@@ -14,9 +14,8 @@ use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
 use pinnace_core::journal::{ChangeEntry, ExternalDeploy, GroupHistory, StepState};
 use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step};
 use pinnace_core::swarm::id::ChangeId;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::{Observation, World};
-use pinnace_core::swarm::{GroupKey, GroupKind};
+use pinnace_core::swarm::{GroupKey, GroupKind, selector};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{

@@ -8,9 +8,8 @@ use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
-use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
+use pinnace_core::swarm::{GroupKey, selector};
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_engine::execute::StartRefusal;
 

@@ -2,9 +2,8 @@
 
 use pinnace_core::diagnosis::handover::{Handover, Period, troubled};
 use pinnace_core::swarm::logs::parse_since;
-use pinnace_core::swarm::selector;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{Service, TaskState};
+use pinnace_core::swarm::{Service, TaskState, selector};
 use pinnace_engine::logs::last_lines;
 
 use super::history::read_timeline;

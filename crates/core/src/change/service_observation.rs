@@ -363,11 +363,10 @@ impl ServiceObservation<'_> {
     /// has the present template, however old that is; of a job it runs all.
     pub(crate) fn has_completed(&self, task: &Task) -> bool {
         let is_kept = || {
-            let is_later = |other: &Task| other.created > task.created && share_slot(self.service, task, other);
             !self.service.mode.is_job()
                 && task.desired != TaskState::Remove
                 && task.rest.as_ref().is_none_or(|rest| **rest == self.service.template)
-                && !self.tasks.iter().any(is_later)
+                && !self.tasks.iter().any(|other| other.created > task.created && share_slot(self.service, task, other))
         };
         task.state == TaskState::Complete && self.may_end(task) && (self.is_new(task) || is_kept())
     }

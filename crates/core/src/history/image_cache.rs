@@ -119,8 +119,7 @@ fn each_stay(
     let now = world.heard.unwrap_or_default();
     let names = NodeNames::new(world.nodes.values());
     for service in world.services.values() {
-        let had = |task: &&Task| is(&task.image) && counts(task, service, now);
-        for task in world.tasks(&service.id).iter().filter(had) {
+        for task in world.tasks(&service.id).iter().filter(|task| is(&task.image) && counts(task, service, now)) {
             let Some(node) = task.node.as_ref().and_then(|id| world.nodes.get(id)) else { continue };
             note(&task.image, &names.of(node), if task.state == TaskState::Running { None } else { task.since });
         }

@@ -167,8 +167,7 @@ pub(crate) fn family(tag: &str) -> String {
         }
     }
     if parts.len() > 1 && !constancy(tag).floats() {
-        let is_mark = |part: &String| constancy(&format!("x-{part}")) != constancy("x-word");
-        if parts.last().is_some_and(is_mark) {
+        if parts.last().is_some_and(|part| constancy(&format!("x-{part}")) != constancy("x-word")) {
             parts.pop();
         }
     }

@@ -72,15 +72,13 @@ impl<'a> Database<'a> {
     /// Recognizes a database by the labels of pgEdge, the label `pinnace.role`, the name of its image, the variable `PGDATA`, or the folder that it
     /// writes to.
     pub(crate) fn of(service: &'a Service) -> Option<Self> {
-        let is_database = |product: &&Product| product.is_database;
         let of_image = ImageRef::parse(service.image()).ok().and_then(|image| Product::of_image(&image));
-        let of_image = of_image.filter(is_database);
-        let of_mount = || service.storage.iter().find_map(product_in);
+        let of_image = of_image.filter(|product| product.is_database);
         let is_server = of_image.is_some()
             || has_data_variable(service)
             || is_postgres(service)
             || MemberRole::of(service) != MemberRole::Unknown;
-        let product = of_image.or_else(of_mount);
+        let product = of_image.or_else(|| service.storage.iter().find_map(product_in));
         (is_server || product.is_some()).then_some(Self { service, product, is_server })
     }
 

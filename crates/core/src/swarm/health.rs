@@ -451,8 +451,7 @@ impl<'a> HealthInput<'a> {
             return (self.service.update.as_ref().and_then(|update| update.started), false);
         }
         let running = self.wanted().filter(|task| self.is_running(task)).filter_map(|task| task.since).max();
-        let newest = || self.tasks.iter().filter_map(|task| task.since).max().or(self.service.updated);
-        (running.or_else(newest), false)
+        (running.or_else(|| self.tasks.iter().filter_map(|task| task.since).max().or(self.service.updated)), false)
     }
 
     fn is_job(&self) -> bool {

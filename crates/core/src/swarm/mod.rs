@@ -474,8 +474,7 @@ impl Service {
     pub(crate) fn is_stack_deployed(&self) -> bool {
         let is_written =
             |part: &SpecDifference| part.path == "/Labels" && part.names.iter().any(|name| name == STACK_IMAGE);
-        let deployed = |text: &str| text == self.image() || self.image().split('@').next() == Some(text);
-        self.label(STACK_IMAGE).is_some_and(deployed)
+        self.label(STACK_IMAGE).is_some_and(|text| text == self.image() || self.image().split('@').next() == Some(text))
             && self.previous_differs.iter().any(is_written)
             && !self.is_forced()
     }

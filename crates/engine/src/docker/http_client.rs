@@ -170,8 +170,7 @@ impl HttpClient {
     }
 
     fn address(&self, request: &Request<Full<Bytes>>) -> String {
-        let own = || request.uri().authority().map(ToString::to_string).unwrap_or_default();
-        self.address.clone().unwrap_or_else(own)
+        self.address.clone().unwrap_or_else(|| request.uri().authority().map(ToString::to_string).unwrap_or_default())
     }
 }
 

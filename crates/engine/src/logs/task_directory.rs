@@ -117,16 +117,14 @@ impl TaskDirectory {
 
     /// Returns all missing parts.
     pub(super) fn gaps(&self) -> Vec<LogGap> {
-        let gap = |(source, reason): (&String, &String)| LogGap { source: source.clone(), reason: reason.clone() };
-        self.gaps.iter().map(gap).collect()
+        self.gaps.iter().map(|(source, reason)| LogGap { source: source.clone(), reason: reason.clone() }).collect()
     }
 
     /// Returns each node that has tasks with a log, by id and name: its condition, if the managers know that it cannot
     /// answer, and one of its tasks to ask about, unless it sent a line.
     pub(super) fn suspects(&self) -> Vec<NodeSuspect> {
         let mut suspects: BTreeMap<&str, NodeSuspect> = BTreeMap::new();
-        let has_log = |task: &&Task| task.state == TaskState::Running || task.exit_code.is_some();
-        for task in self.tasks.iter().filter(has_log) {
+        for task in self.tasks.iter().filter(|task| task.state == TaskState::Running || task.exit_code.is_some()) {
             let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get(node)) else { continue };
             // What ended on a node that is down is history; its running tasks are missed.
             if node.state != NodeState::Ready && task.state != TaskState::Running {

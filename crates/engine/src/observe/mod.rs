@@ -204,7 +204,6 @@ async fn slots(journal: &Journal) -> Result<Vec<ChangeSlot>, DockerError> {
 
 fn cleaned(slot: ChangeSlot) -> ChangeSlot {
     let labels = slot.labels;
-    let clean_all = |(key, value): (String, String)| (clean(&key), clean(&value));
     let labels = SlotContent {
         group: clean(&labels.group),
         owner: clean(&labels.owner),
@@ -212,7 +211,7 @@ fn cleaned(slot: ChangeSlot) -> ChangeSlot {
         why: clean(&labels.why),
         summary: clean(&labels.summary),
         home: clean(&labels.home),
-        extra: labels.extra.into_iter().map(clean_all).collect(),
+        extra: labels.extra.into_iter().map(|(key, value)| (clean(&key), clean(&value))).collect(),
         ..labels
     };
     ChangeSlot { change: clean(&slot.change).into(), labels, ..slot }

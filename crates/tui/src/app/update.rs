@@ -9,11 +9,10 @@ use pinnace_core::swarm::world::ConnectionState;
 use crate::action::{Action, KeyContext, is_typing};
 use crate::app::changes::{self, follow_details};
 use crate::app::observed::{failed, learn, outdate_rows, pinged, see};
-use crate::app::resolve;
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{
     Dialog, State, data_requests, dialog, external_deploys, go_to, group_queue, mouse, reading_time, remembered,
-    suspend, tour, try_run,
+    resolve, suspend, tour, try_run,
 };
 use crate::config::{Key, KeyMatch};
 use crate::model::Model;

@@ -2,14 +2,12 @@
 
 use crate::wrap::width;
 use pinnace_core::image::short;
-use pinnace_core::plan::Values;
+use pinnace_core::plan::{Plan, Step, Values};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use pinnace_core::change::ChangeAdvance;
-use pinnace_core::change::{ChangeEvent, Progress};
+use pinnace_core::change::{ChangeAdvance, ChangeEvent, Progress};
 use pinnace_core::journal::{ChangeEntry, ChangeState, OwnerState, STILL, StepState, operator_name, short_id};
-use pinnace_core::plan::{Plan, Step};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::logs::LogEntry;
 use pinnace_core::text::name_list::plural;
@@ -258,8 +256,7 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
 
 /// Describes what the takeover of a change waits for, and until when.
 pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
-    let may_live = |entry: &&ChangeEntry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue);
-    let Some(entry) = change.filter(may_live) else {
+    let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
         return "Taking the change over: journaling that this console has it now".to_owned();
     };
     let (by, most) = (clean(&entry.slot.labels.by), STILL.as_secs());

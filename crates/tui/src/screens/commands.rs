@@ -8,9 +8,9 @@ use pinnace_core::history::{TargetSearch, TimelineEntry};
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinScope, key_for};
-use pinnace_core::plan::EndedHold;
 use pinnace_core::plan::{
-    DriftResolution, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
+    DriftResolution, EndedHold, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target,
+    forbids_scaling,
 };
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
@@ -347,8 +347,7 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
 /// Returns whether the newest change of a service's group set the number of its tasks.
 fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
     let plan = world.history(group).newest_ended().and_then(|entry| entry.record.as_ref()).map(|record| &record.plan);
-    let scaled = |plan: &Plan| plan.steps.iter().any(|step| step.is_on(&service.id) && step.replicas().is_some());
-    plan.is_some_and(scaled)
+    plan.is_some_and(|plan| plan.steps.iter().any(|step| step.is_on(&service.id) && step.replicas().is_some()))
 }
 
 /// The reason why the removal of a node has no way back.

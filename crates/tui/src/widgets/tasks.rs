@@ -1,7 +1,7 @@
 //! Tasks in tables, in panes of details, and in full.
 
 use crate::model::clusters::ClusterState;
-use crate::prompts::Copyable;
+use crate::prompts::{Copyable, TextDialog};
 use pinnace_core::diagnosis::health_check;
 use pinnace_core::image::{ImageRef, digest_of, same, short};
 use pinnace_core::swarm::world::World;
@@ -12,7 +12,6 @@ use pinnace_core::text::sanitize::clean;
 use crate::config::StyleRole;
 use crate::model::tasks::{self, short_error};
 use crate::model::{Model, ago};
-use crate::prompts::TextDialog;
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::symbols;

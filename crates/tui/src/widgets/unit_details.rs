@@ -1,14 +1,11 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
-use crate::widgets::line_builder::edge;
+use crate::widgets::line_builder::{ascii, draw, edge};
 use crate::widgets::timeline_table::add_entries;
-use pinnace_core::history::describe;
-use pinnace_core::history::timeline;
+use pinnace_core::history::{describe, timeline};
 use pinnace_core::image::{ImageRef, digest_of};
-use pinnace_core::plan::Remark;
-use pinnace_core::plan::Scope;
 use pinnace_core::plan::finding::Finding;
-use pinnace_core::plan::{ImageStep, Plan, SpecEdit, Step, StepAction, Values};
+use pinnace_core::plan::{ImageStep, Plan, Remark, Scope, SpecEdit, Step, StepAction, Values};
 use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
@@ -21,7 +18,6 @@ use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::detail_lines::{DetailLines, GAP};
 use crate::widgets::finding;
-use crate::widgets::line_builder::{ascii, draw};
 use crate::widgets::tasks::add_tasks;
 
 /// The most steps of a plan whose findings are surely on the screen already.

@@ -139,8 +139,7 @@ pub fn waits_for_placement(world: &World, service: &ServiceId) -> bool {
 
 /// Iterates over the tasks of a service that wait for their addresses or for a node.
 fn waiting_tasks<'a>(world: &'a World, service: &ServiceId) -> impl Iterator<Item = &'a Task> {
-    let waits = |task: &&Task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete;
-    world.tasks(service).iter().filter(waits)
+    world.tasks(service).iter().filter(|task| task.state <= TaskState::Pending && task.desired <= TaskState::Complete)
 }
 
 fn has_no_node(world: &World, id: &ServiceId) -> bool {
@@ -241,8 +240,7 @@ impl PlacementInput<'_> {
                 Some(judged) => judged.refusals.first().map(|first| part(first, 1)).unwrap_or_default(),
                 None => of_all(judged.iter().map(|judged| judged.refusals.first())),
             };
-            let same = |known: &&mut PendingReason| known.engine == task.error && known.computed == computed;
-            match reasons.iter_mut().find(same) {
+            match reasons.iter_mut().find(|known| known.engine == task.error && known.computed == computed) {
                 Some(known) => known.tasks += 1,
                 None => reasons.push(PendingReason { tasks: 1, engine: task.error.to_string(), computed }),
             }

@@ -296,9 +296,8 @@ fn stack_file(kept: &[ExportedService<'_>]) -> RenderedFix {
 fn scalar(text: &str) -> String {
     const WORDS: [&str; 10] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan"];
     let text = clean(text);
-    let safe = |c: char| c.is_ascii_alphanumeric() || "._/@:+-".contains(c);
     let plain = text.starts_with(|c: char| c.is_ascii_alphabetic())
-        && text.chars().all(safe)
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "._/@:+-".contains(c))
         && !text.ends_with(':')
         && !WORDS.contains(&text.to_lowercase().as_str());
     if plain { text } else { serde_json::Value::from(text).to_string() }

@@ -33,15 +33,12 @@ use images_by_pin::pinned_images;
 
 use crate::history::in_force;
 use crate::image::ImageRef;
-use crate::image::registry::FactQuery;
-use crate::image::registry::{Fact, FactSource, Facts};
+use crate::image::registry::{Fact, FactQuery, FactSource, Facts};
 use crate::journal::ChangeEntry;
-use crate::pins::ImageOrigin;
-use crate::pins::{MANIFEST, PinDoc, PinScope};
+use crate::pins::{ImageOrigin, MANIFEST, PinDoc, PinScope};
 use crate::plan::finding::{Code, Finding, Severity};
-use crate::swarm::Service;
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, is_postgres};
+use crate::swarm::{GroupKey, Service, is_postgres};
 use crate::text::name_list::join_names;
 
 /// The number of newest changes whose records are read to judge an image.
@@ -139,8 +136,7 @@ pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> 
 /// ran or failed here before.
 fn records(group: &GroupKey, world: &World) -> BTreeSet<FactQuery> {
     let history = world.history(group);
-    let unread = |entry: &&ChangeEntry| entry.record.is_none() && !history.is_gone(entry);
-    let newest = history.newest_first().take(CHANGES).filter(unread);
+    let newest = history.newest_first().take(CHANGES).filter(|entry| entry.record.is_none() && !history.is_gone(entry));
     newest.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
 }
 

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{HealthInput, LOOP_WINDOW};
-use crate::swarm::task::is_about_health;
-use crate::swarm::task::{TaskSlotKey, slot_key};
+use crate::swarm::task::{TaskSlotKey, is_about_health, slot_key};
 use crate::swarm::{HealthCheck, RestartCondition, Service, Task, TaskState};
 use crate::text::size::memory;
 use crate::time::{Time, span};

@@ -56,11 +56,10 @@ fn scaled(number: &str, by: i64) -> Option<i64> {
 /// # Errors
 /// What is allowed.
 pub fn parse_seconds(text: &str) -> Result<u64, String> {
-    let with_units = || u64::try_from(ago(text)?).ok().map(|millis| millis.div_ceil(1000));
     text.trim()
         .parse()
         .ok()
-        .or_else(with_units)
+        .or_else(|| u64::try_from(ago(text)?).ok().map(|millis| millis.div_ceil(1000)))
         .ok_or_else(|| "use seconds, or a duration such as `90s`, `5m` or `1h30m`".to_owned())
 }
 

@@ -130,8 +130,7 @@ impl World {
         }
         let CallHealth { failed_write, slow } = &self.calls;
         let cut_off = CutOff::of(self.nodes.values()).map(Degradation::CutOff);
-        let write_failed = || failed_write.clone().map(Degradation::WriteFailed);
-        cut_off.or_else(write_failed).or_else(|| slow.map(Degradation::Slow))
+        cut_off.or_else(|| failed_write.clone().map(Degradation::WriteFailed)).or_else(|| slow.map(Degradation::Slow))
     }
 }
 

@@ -22,14 +22,13 @@ use seen_crashes::SeenCrashes;
 use services::ServiceTasks;
 
 use crate::image::Platform;
-use crate::journal::{ChangeEntry, add_events};
-use crate::journal::{ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime};
+use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, UnwatchedTime, add_events};
 use crate::plan::{EditedObject, Step, Target};
 use crate::swarm::id::{ChangeId, NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, Health, HealthState, NodeLoads, ServiceMode, TaskState, candidates, member_of, nodes_by_id,
+    GroupKey, Health, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates, member_of,
+    nodes_by_id,
 };
-use crate::swarm::{Node, Service, Task};
 use crate::text::name_list::plural;
 use crate::text::problem::Problem;
 use crate::time::Time;

@@ -14,10 +14,8 @@ use pinnace_core::change::{
 };
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{Fact, LookupError, ResolvedImage};
-use pinnace_core::journal::Direction;
-use pinnace_core::journal::TemporaryPolicy;
-use pinnace_core::plan::Step;
-use pinnace_core::plan::{EditedObject, SpecEdit};
+use pinnace_core::journal::{Direction, TemporaryPolicy};
+use pinnace_core::plan::{EditedObject, SpecEdit, Step};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, UntouchedHash, is_about_image, nodes_by_id};
 use pinnace_core::text::problem::Problem;

@@ -2,7 +2,7 @@
 
 mod places;
 
-use crate::prompts::TextDialog;
+use crate::prompts::{ActionToConfirm, TextDialog};
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::image::short;
 use pinnace_core::plan::finding::Severity;
@@ -18,7 +18,6 @@ use crate::model::rollback::{RollbackTargetSummary, UndoneParts, target_summary}
 use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice};
-use crate::prompts::ActionToConfirm;
 use crate::screens::change::shown;
 use crate::screens::commands::{self, due_images};
 use crate::screens::{Destination, FooterPlace, Intent};

@@ -75,8 +75,7 @@ fn to_256(color: Color) -> Color {
 /// selection, which has text of any colour: the selection is reversed or underlined instead. Text gets the
 /// nearest colour with enough contrast.
 fn to_16(role: StyleRole, style: Style, screen: Style) -> Style {
-    let exact = |color: Color| !matches!(color, Color::Rgb(..) | Color::Indexed(_));
-    if [style.fg, style.bg].into_iter().flatten().all(exact) {
+    if [style.fg, style.bg].into_iter().flatten().all(|color| !matches!(color, Color::Rgb(..) | Color::Indexed(_))) {
         return style;
     }
     if role.is_overlay() {

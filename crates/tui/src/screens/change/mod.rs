@@ -3,7 +3,7 @@
 mod view;
 
 use pinnace_core::diagnosis::spread::UnevenSpread;
-use pinnace_core::plan::NodeAction;
+use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, TaskForecast, Values};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -17,7 +17,6 @@ use pinnace_core::image::image_at;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
 use pinnace_core::plan::finding::{Code, Severity};
-use pinnace_core::plan::{Plan, Scope, Step, StepAction, TaskForecast, Values};
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
@@ -204,9 +203,8 @@ impl ShownChange<'_> {
         }
         let mut steps = self.plan.into_iter().flat_map(|plan| &plan.steps);
         steps.any(|step| {
-            let was_failing = |task: &TaskForecast| task.service_id == *service && task.was_failing;
             step.service().is_some_and(|of| of.id == service && of.fared.failed)
-                || step.forecast().iter().any(was_failing)
+                || step.forecast().iter().any(|task| task.service_id == *service && task.was_failing)
         })
     }
 

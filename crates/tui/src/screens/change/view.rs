@@ -11,17 +11,16 @@ mod outcome;
 mod unit;
 
 use crate::layout::Area as _;
-use crate::model::changes::name_cells;
+use crate::model::changes::{ChangeStage, StopRequest, find, name_cells};
 use crate::widgets::symbols;
-use crate::wrap::end;
-use pinnace_core::plan::Plan;
+use crate::wrap::{end, width, wrapped};
+use pinnace_core::plan::{NodeAction, Plan, Step, StepAction};
 use std::ops::Range;
 use std::time::Duration;
 
-use pinnace_core::change::{OperatorCommand, Question};
+use pinnace_core::change::{ChangeAdvance, OperatorCommand, Question, WHOLE};
 use pinnace_core::image::image_at;
 use pinnace_core::journal::StepState;
-use pinnace_core::plan::{NodeAction, Step, StepAction};
 use pinnace_core::swarm::GroupKind;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::problem::Problem;
@@ -33,13 +32,10 @@ use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::model::changes::{ChangeStage, StopRequest, find};
 use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
 use crate::widgets::unit_details::{self, parts};
-use crate::wrap::{width, wrapped};
-use pinnace_core::change::{ChangeAdvance, WHOLE};
 
 /// Draws the change screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {

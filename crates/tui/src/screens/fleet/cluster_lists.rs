@@ -115,8 +115,7 @@ pub(crate) fn lists<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
 ) -> impl Iterator<Item = (ClusterId, &'a ClusterList)> + Clone {
-    let list = |cluster: &ClusterId| Some((*cluster, fleet.list_of(*cluster, model.active)?));
-    fleet.listed.iter().filter_map(list)
+    fleet.listed.iter().filter_map(|cluster| Some((*cluster, fleet.list_of(*cluster, model.active)?)))
 }
 
 /// Iterates over the parts of the lists on the screen, from top to bottom, each with its cluster and the places of its rows.
@@ -438,8 +437,7 @@ pub(crate) fn outdate_images<'a>(
     // Many services run the same image.
     let mut known: BTreeMap<&str, bool> = BTreeMap::new();
     let mut is_old = |image| {
-        let find = || answered.iter().any(|answered| is_concerned(image, answered, facts));
-        *known.entry(image).or_insert_with(find)
+        *known.entry(image).or_insert_with(|| answered.iter().any(|answered| is_concerned(image, answered, facts)))
     };
     let failed = |service: &Service| world.health(&service.id)?.error.as_ref().map(|error| error.image.as_str());
     let old = world.services.values().filter(|one| is_old(one.image()) || failed(one).is_some_and(&mut is_old));

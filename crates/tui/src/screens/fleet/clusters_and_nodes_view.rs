@@ -2,8 +2,8 @@
 //! one line, or the whole body while focused.
 
 use super::node_pane::spread_note;
-use crate::widgets::line_builder::edge;
-use crate::wrap::wrapped;
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, edge, plain_line, select};
+use crate::wrap::{middle, width, wrapped};
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{Node, NodeState};
@@ -18,10 +18,8 @@ use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::screens::fleet::order::NodeOrder;
 use crate::screens::fleet::{FleetState, FocusedPane, marks, marks_view, nodes};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
-use crate::wrap::{middle, width};
 
 /// The least width of the column with the names of nodes, in cells.
 const NAME: usize = 23;

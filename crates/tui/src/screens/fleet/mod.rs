@@ -128,8 +128,7 @@ pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clon
     let failing = |row: &FleetRow| row.service().is_some_and(|row| row.state.is_trouble());
     let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
     // An operator who filters looks for a service, not for its group.
-    let service = || rows.clone().position(|row| row.service().is_some() && !filter.is_empty());
-    first().or_else(service).unwrap_or(0)
+    first().or_else(|| rows.clone().position(|row| row.service().is_some() && !filter.is_empty())).unwrap_or(0)
 }
 
 impl FleetState {

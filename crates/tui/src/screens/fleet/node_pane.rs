@@ -1,7 +1,6 @@
 //! The pane of the nodes: its cursor, and its keys.
 
-use crate::action::Action;
-use crate::action::KeyContext;
+use crate::action::{Action, KeyContext};
 use crate::model::Model;
 use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;

@@ -14,8 +14,7 @@ use std::sync::Arc;
 use pinnace_core::history::returned::Returned;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::world::Membership;
-use pinnace_core::swarm::world::World;
+use pinnace_core::swarm::world::{Membership, World};
 use pinnace_core::swarm::{GroupKey, GroupKind, HealthState};
 use pinnace_core::time::Time;
 

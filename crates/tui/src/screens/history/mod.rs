@@ -2,10 +2,9 @@
 
 mod view;
 
-use pinnace_core::history::{Episode, episodes};
+use pinnace_core::history::{Episode, TimelineEntry, episodes};
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::history::TimelineEntry;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, EventService, ExternalEvent, ExternalEventKind, StepState, UnwatchedTime};
 use pinnace_core::plan::{Plan, Scope, Step, Values};

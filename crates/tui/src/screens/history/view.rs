@@ -1,6 +1,6 @@
 //! The view of the history: time, outcome, group, effect, operator and reason of each change.
 
-use crate::widgets::timeline_table::TimelineRow;
+use crate::widgets::timeline_table::{TimelineRow, table, why_empty};
 use pinnace_core::history::TimelineEntry;
 use pinnace_core::image::{apart, short};
 use pinnace_core::journal::ChangeEntry;
@@ -21,7 +21,6 @@ use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::symbols;
 use crate::widgets::table::TableColumns;
-use crate::widgets::timeline_table::{table, why_empty};
 use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.

@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use pinnace_core::change::admission::{Consent, Freshness, Request};
 use pinnace_core::image::registry::{Fact, FactQuery};
-use pinnace_core::plan::check;
 use pinnace_core::plan::finding::{Code, Guess, Severity};
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget,
-    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, identity, plan,
+    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, check, identity,
+    plan,
 };
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;

@@ -10,8 +10,8 @@
 mod headline;
 
 use crate::model::changes::name_cells;
-use crate::widgets::unit_details::remark_role;
-use pinnace_core::plan::PlanKind;
+use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit, remark_role};
+use pinnace_core::plan::{ImageStep, Plan, PlanKind, PlannedPart, Step, StepAction, Values};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
@@ -20,7 +20,6 @@ use pinnace_core::image::image_at;
 use pinnace_core::pins;
 use pinnace_core::pins::PinScope;
 use pinnace_core::plan::finding::{Finding, Severity};
-use pinnace_core::plan::{ImageStep, Plan, PlannedPart, Step, StepAction, Values};
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::text::sanitize::clean;
 use ratatui::Frame;
@@ -33,7 +32,6 @@ use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
 use crate::widgets::detail_lines::DetailLines;
 use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, plain_line, select, window};
-use crate::widgets::unit_details::{self, StepView, add_present_tasks, add_unit};
 use crate::widgets::{finding, symbols};
 use crate::wrap::{middle, width, wrapped};
 

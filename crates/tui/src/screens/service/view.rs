@@ -11,7 +11,7 @@
 //!  [TASKS]  settings   changes   placement
 //! ```
 
-use crate::wrap::width;
+use crate::wrap::{middle, width};
 use pinnace_core::swarm::{Task, TaskState};
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -29,7 +29,6 @@ use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select}
 use crate::widgets::table::{Column, TableColumns};
 use crate::widgets::tasks::{put_error, task_image};
 use crate::widgets::{service_facts, symbols, timeline_table};
-use crate::wrap::middle;
 
 /// Draws the service screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ServiceState) {

@@ -8,9 +8,8 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 
 use crate::action::{Action, KeyContext};
-use crate::model::Model;
-use crate::model::ago_in_words;
 use crate::model::clusters::ClusterState;
+use crate::model::{Model, ago_in_words};
 use crate::widgets::tag_list::{Completion, CompletionState};
 
 /// Returns the title of the list: the repository, and its number of tags.

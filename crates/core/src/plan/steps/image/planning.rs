@@ -11,7 +11,6 @@ use crate::image::registry::{Fact, FactQuery, FactSource, ResolvedImage};
 use crate::image::{ImageRef, apart, is_equivalent};
 use crate::pins;
 use crate::pins::{EffectiveImage, ImageOrigin, PinDoc, PinScope, effective};
-use crate::plan::check;
 use crate::plan::check::image_check_input::ImageCheckReason;
 use crate::plan::check::planned_update::one_shot;
 use crate::plan::edits::edits;
@@ -23,7 +22,7 @@ use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::ChosenParts;
 use crate::plan::{
     CandidateNode, CredentialOrigin, DriftResolution, ImageStep, PlanKind, RedeployImage, Scope, SpecImage, Step,
-    StepAction, StepKind, TaskImpact,
+    StepAction, StepKind, TaskImpact, check,
 };
 use crate::swarm::{
     EditableFields, FailureAction, GroupKey, PORTS, Service, ServiceMode, SpecDifference, SpecField, Task, TaskState,

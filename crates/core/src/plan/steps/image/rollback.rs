@@ -12,12 +12,11 @@ use crate::image::ImageRef;
 use crate::image::registry::FactQuery;
 use crate::pins;
 use crate::pins::{PinDoc, PinScope, means};
-use crate::plan::check;
 use crate::plan::check::image_check_input::ImageCheckReason;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
 use crate::plan::steps::revision::planning::is_last_resort;
-use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target};
+use crate::plan::{ChangeRecord, RollbackChoice, Scope, Step, StepAction, StepParts, Target, check};
 use crate::swarm::id::ChangeId;
 use crate::swarm::{Database, GroupKind, STACK_IMAGE, Service, member_of};
 

@@ -14,8 +14,8 @@ use crate::swarm::id::{NodeId, ServiceId};
 use crate::swarm::world::World;
 use crate::swarm::{
     GroupKey, HealthState, Node, NodeLoads, NodeState, OwnTasks, ROLE, Service, ServiceMode, Task, TaskState,
+    UpdateState, is_postgres, member_of,
 };
-use crate::swarm::{UpdateState, is_postgres, member_of};
 use crate::time::{Time, age};
 
 /// The number of tasks that the engine keeps of a slot by default; older ones are forgotten.

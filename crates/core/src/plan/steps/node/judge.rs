@@ -87,11 +87,10 @@ impl<'a> NodeObservation<'a> {
     fn leaving(&self) -> Vec<&'a Task> {
         // A task that still waits for its start (desired `ready`) runs nothing.
         let stays = |task: &&Task| matches!(task.desired, TaskState::Complete | TaskState::Ready);
-        let leaves = |task: &&Task| task.is_on_its_node() && !stays(task);
         if self.node.state != NodeState::Ready {
             return Vec::new();
         }
-        self.on_it.iter().filter(leaves).collect()
+        self.on_it.iter().filter(|task| task.is_on_its_node() && !stays(task)).collect()
     }
 
     /// Returns the forecasts of tasks that have to run elsewhere; not of services that were removed meanwhile.

@@ -157,12 +157,11 @@ impl TaskForecast {
 /// Returns what an operator has to know before a drain, by service: it is part of the plan's identity. Tasks that
 /// only move come and go, and make no plan stale; nor do those of a service that fails again and again.
 pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<&str>, bool)> {
-    let is_risk = |task: &&TaskForecast| !task.was_failing && (task.label().1 || task.returns_with.is_some());
     let risk = |task| {
         let TaskForecast { service_id, fate, returns_with, is_last, .. }: &TaskForecast = task;
         (service_id.as_str(), *fate, returns_with.as_deref(), *is_last)
     };
-    let risky = || tasks.iter().filter(is_risk);
+    let risky = || tasks.iter().filter(|task| !task.was_failing && (task.label().1 || task.returns_with.is_some()));
     // A db node that loses its last instance is a risk of its own.
     let db_nodes = risky().filter_map(|task| {
         Some((task.service_id.as_str(), task.fate, Some(task.other_instances?.warning()?), task.is_last))

@@ -2,7 +2,7 @@
 
 pub(crate) mod strip;
 
-use crate::widgets::line_builder::edge;
+use crate::widgets::line_builder::{ascii, draw, edge};
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
@@ -19,15 +19,13 @@ use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
-use crate::model::Model;
 use crate::model::banner::problem;
 use crate::model::nodes::{self, WatchedNode};
-use crate::model::service_settings;
+use crate::model::{Model, service_settings};
 use crate::screens::fleet::cluster_lists::rebuild;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, parts};
 use crate::widgets::detail_lines::{DetailLines, GAP, LABEL};
-use crate::widgets::line_builder::{ascii, draw};
 use crate::widgets::tasks::{add_error, add_task, add_tasks};
 use crate::widgets::{node_summary, service_facts};
 use crate::wrap::width;

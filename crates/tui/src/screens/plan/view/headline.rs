@@ -1,6 +1,6 @@
 //! The lines above a plan, and above each group of several: effect, options and staleness.
 
-use crate::widgets::line_builder::ascii;
+use crate::widgets::line_builder::{LineBuilder, ascii};
 use crate::widgets::symbols;
 use pinnace_core::change::admission::Freshness;
 use pinnace_core::image::image_at;
@@ -19,7 +19,6 @@ use crate::model::changes::PauseMode;
 use crate::model::clusters::ClusterId;
 use crate::screens::plan::view::PlanView;
 use crate::screens::plan::{AcknowledgementState, PlanState};
-use crate::widgets::line_builder::LineBuilder;
 use crate::wrap::{end, width};
 
 impl PlanView<'_> {
