@@ -76,16 +76,6 @@ enum Weight {
     Change,
 }
 
-impl Weight {
-    fn of(entry: &TimelineEntry<'_>) -> Self {
-        match entry {
-            TimelineEntry::Change(_) => Self::Change,
-            TimelineEntry::Event(event) if !event.is_incident() => Self::Event,
-            _ => Self::Trouble,
-        }
-    }
-}
-
 /// A group, or a part of it; `None` for the whole cluster.
 type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
 
@@ -132,26 +122,30 @@ impl Handover {
         let mut entries = incident_timeline(world, only);
         entries.retain(|entry| entry.until() >= Some(period.since));
         // Each service of a deploy gets its line: a reader cannot unfold anything.
-        let unfolded = episodes(&entries).into_iter().flat_map(|episode| match episode.entry {
-            TimelineEntry::Event(event) if event.service().is_some() => episode
-                .parts
-                .into_iter()
-                .chain([episode.entry])
-                .map(|entry| Episode { entry, parts: Vec::new() })
-                .collect(),
-            _ => vec![episode],
-        });
-        for episode in unfolded.collect::<Vec<_>>().iter().rev() {
+        let mut unfolded = Vec::new();
+        for mut episode in episodes(&entries) {
+            if matches!(episode.entry, TimelineEntry::Event(event) if event.service().is_some()) {
+                unfolded.extend(episode.parts.drain(..).map(|entry| Episode { entry, parts: Vec::new() }));
+            }
+            unfolded.push(episode);
+        }
+        for episode in unfolded.iter().rev() {
             match episode.entry {
                 TimelineEntry::Gap(gap) => {
                     let from = gap.from.unwrap_or(period.since).max(period.since);
                     all.unwatched.push(format!("{} to {}", period.clock(from), period.clock(gap.until)));
                 }
                 entry => {
-                    all.changed.push(happened(episode, period));
-                    all.weights.push(Weight::of(&entry));
-                    let line = all.changed.last().filter(|_| went_back(&entry));
-                    all.rolled_back.extend(line.map(|line| format!("{line}{}", steps_back(&entry))));
+                    let line = happened(episode, period);
+                    if went_back(&entry) {
+                        all.rolled_back.push(format!("{line}{}", steps_back(&entry)));
+                    }
+                    all.changed.push(line);
+                    all.weights.push(match entry {
+                        TimelineEntry::Change(_) => Weight::Change,
+                        TimelineEntry::Event(event) if !event.is_incident() => Weight::Event,
+                        _ => Weight::Trouble,
+                    });
                 }
             }
         }

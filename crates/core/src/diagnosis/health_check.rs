@@ -46,11 +46,8 @@ impl Checkup {
         let last = match (&self.last, &task.container) {
             (Ok(last), _) => last.clone(),
             (Err(_), Some(id)) if !is_near(world, task) => {
-                format!(
-                    "only its node has it: {} inspect -f '{{{{json .State.Health}}}}' {}",
-                    docker(world, task, false),
-                    quoted(id)
-                )
+                let docker = docker(world, task, false);
+                format!("only its node has it: {docker} inspect -f '{{{{json .State.Health}}}}' {}", quoted(id))
             }
             (Err(why), _) => format!("not known: {why}"),
         };
@@ -88,11 +85,12 @@ pub fn shell_command(world: &World, task: &Task, is_local: bool) -> Option<Strin
 }
 
 fn docker(world: &World, task: &Task, is_local: bool) -> String {
-    let node = task.node.as_ref().and_then(|id| world.nodes.get(id)).filter(|_| !(is_local && is_near(world, task)));
-    node.map_or_else(
-        || "docker".to_owned(),
-        |node| format!("docker -H {}", quoted(&format!("ssh://{}", node.hostname))),
-    )
+    match task.node.as_ref().and_then(|id| world.nodes.get(id)) {
+        Some(node) if !(is_local && is_near(world, task)) => {
+            format!("docker -H {}", quoted(&format!("ssh://{}", node.hostname)))
+        }
+        _ => "docker".to_owned(),
+    }
 }
 
 #[cfg(test)]

@@ -7,14 +7,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::history::service_steps::{THIS_MACHINE, replaced_images, unread};
-use crate::history::{
-    CandidateSource, RollbackTarget, RunVerdict, ServiceChangeEntry, did_run, evidence, ran_on, run_time, steps,
-};
+use crate::history::service_steps::unread;
+use crate::history::{CandidateSource, RollbackTarget, RunVerdict, did_run, evidence, ran_on, run_time, steps};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::image::tag::{constancy, family};
 use crate::image::{Digest, ImageRef, digest_of, same};
-use crate::journal::{ExternalEvent, ExternalEventKind, StepState};
+use crate::journal::{ExternalEventKind, StepState};
 use crate::swarm::world::World;
 use crate::swarm::{EditableFields, GroupKey, Service, Task, TaskState, with_image};
 use crate::time::{Time, age};
@@ -130,8 +128,8 @@ pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
 /// Lists every image that the service is known to have had: the current one first, then those that ran, those that ran
 /// and failed later, those of which nothing is known and those that failed, each newest first.
 pub fn known(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<RollbackCandidate> {
-    let judged = |trace: RunEvidence| trace.judged(world, group, service);
-    let mut all: Vec<RollbackCandidate> = traces(world, group, service, now).into_iter().map(judged).collect();
+    let mut all: Vec<RollbackCandidate> =
+        traces(world, group, service, now).into_iter().map(|trace| trace.judged(world, group, service)).collect();
     all.sort_by_key(|one| (!one.is_now, one.fared.rank(), std::cmp::Reverse(one.last)));
     all
 }
@@ -164,38 +162,59 @@ fn traces(world: &World, group: &GroupKey, service: &Service, now: Time) -> Vec<
     let first = traces.note(&service.places, CandidateSource::Now);
     first.until = Some(now);
     let (steps, _) = steps(world, group, service);
-    traces.journal(&steps, service, since, now);
-    traces.sightings(world, group, service);
+    // Each change started the run of one image and ended that of another.
+    // The spec's images with their ends, then that which the next newer change replaced.
+    let previous = service.previous.as_ref().map(|previous| (previous.image.as_str(), since));
+    let mut ends: Vec<(&str, Option<Time>)> = [(service.image(), Some(now))].into_iter().chain(previous).collect();
+    for step in &steps {
+        let at = step.at();
+        let source = || CandidateSource::Change(step.entry.slot.change.clone());
+        let after = traces.note(&step.after, source());
+        if matches!(step.state, StepState::Done) {
+            // Where another client brought a further image in between, the end is not known.
+            after.was(at, ends.iter().find(|(image, _)| same(image, &step.after.image)).and_then(|(_, end)| *end));
+            ends = vec![(&step.before.image, at)];
+        } else {
+            after.until = after.until.max(at);
+        }
+        let before = traces.note(&step.before, source());
+        before.until = before.until.max(at);
+    }
+    for seen in world.history(group).sightings().filter(|seen| seen.service_id == service.id) {
+        let trace = traces.note(&seen.places, CandidateSource::Seen(seen.by.clone()));
+        // Between two observations another image may have run.
+        trace.until = trace.until.max(seen.at);
+    }
     if let Some(previous) = &service.previous {
         let trace = traces.note(previous, CandidateSource::EnginePrevious);
         trace.until = trace.until.max(since);
     }
-    for task in world.tasks(&service.id) {
-        traces.task(task, service, since, now);
+    for task in world.tasks(&service.id).iter().filter(|task| !task.image.is_empty()) {
+        let trace = traces.note(&task.places, CandidateSource::OldTask);
+        let end = if task.state == TaskState::Running { Some(now) } else { task.since };
+        // It may outlive its image in the spec, such as in a paused rollout or on a node that is down.
+        let replaced = since.filter(|_| !same(&task.image, service.image()));
+        let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
+        if run_time(task, service, now).is_some() {
+            trace.was(if task.state == TaskState::Running { task.since } else { task.created }, end);
+        } else {
+            trace.until = trace.until.max(end);
+        }
     }
-    for (image, at) in replaced_images(world, service) {
-        let source = CandidateSource::Seen(THIS_MACHINE.to_owned());
-        let trace = traces.note(&with_image(&service.places, image, None), source);
-        trace.until = trace.until.max(Some(at));
+    for event in world.events() {
+        if let ExternalEventKind::Deployed { service_id, from, .. } = &event.what
+            && *service_id == service.id
+            && !from.is_empty()
+        {
+            let source = CandidateSource::Seen("this machine".to_owned());
+            let trace = traces.note(&with_image(&service.places, from, None), source);
+            trace.until = trace.until.max(Some(event.at));
+        }
     }
     for trace in &mut traces.list {
         trace.until = trace.until.max(world.memory().last_in_spec(&service.id, &trace.places.image));
-        let ends = world.events().iter().filter_map(|event| replaced_by(event, service));
-        let end = ends.filter(|(image, _)| same(image, &trace.places.image)).map(|(_, at)| at).max();
-        trace.until = trace.until.max(end);
     }
     traces.list
-}
-
-/// Returns the image that a deploy by another client replaced in a service, with the time; `None` for other events.
-fn replaced_by<'a>(event: &'a ExternalEvent, service: &Service) -> Option<(&'a str, Time)> {
-    match &event.what {
-        // Otherwise the time is that at which it was noticed.
-        ExternalEventKind::Deployed { service_id, from, .. } if *service_id == service.id && !event.is_seen_time => {
-            Some((from, event.at))
-        }
-        _ => None,
-    }
 }
 
 /// Lists immutable tags of the repository that are not in `known`.
@@ -283,54 +302,6 @@ impl EvidenceList {
         }
         trace
     }
-
-    /// Adds the changes of the journal, newest first: each started the run of one image and ended that of another. `since` is
-    /// the time of the last update.
-    fn journal(&mut self, steps: &[ServiceChangeEntry<'_>], service: &Service, since: Option<Time>, now: Time) {
-        // The spec's images with their ends, then that which the next newer change replaced.
-        let previous = service.previous.as_ref().map(|previous| (previous.image.as_str(), since));
-        let mut ends: Vec<(&str, Option<Time>)> = [(service.image(), Some(now))].into_iter().chain(previous).collect();
-        for step in steps {
-            let at = step.at();
-            let source = || CandidateSource::Change(step.entry.slot.change.clone());
-            let after = self.note(&step.after, source());
-            if matches!(step.state, StepState::Done) {
-                // Where another client brought a further image in between, the end is not known.
-                after.was(at, ends.iter().find(|(image, _)| same(image, &step.after.image)).and_then(|(_, end)| *end));
-                ends = vec![(&step.before.image, at)];
-            } else {
-                after.until = after.until.max(at);
-            }
-            let before = self.note(&step.before, source());
-            before.until = before.until.max(at);
-        }
-    }
-
-    /// Adds the images of external deploys, as consoles and `pinnace record` observed them.
-    fn sightings(&mut self, world: &World, group: &GroupKey, service: &Service) {
-        for seen in world.history(group).sightings().filter(|seen| seen.service_id == service.id) {
-            let trace = self.note(&seen.places, CandidateSource::Seen(seen.by.clone()));
-            // Between two observations another image may have run.
-            trace.until = trace.until.max(seen.at);
-        }
-    }
-
-    /// Adds a task. `since` is the time of the last update.
-    fn task(&mut self, task: &Task, service: &Service, since: Option<Time>, now: Time) {
-        if task.image.is_empty() {
-            return;
-        }
-        let trace = self.note(&task.places, CandidateSource::OldTask);
-        let end = if task.state == TaskState::Running { Some(now) } else { task.since };
-        // It may outlive its image in the spec, such as in a paused rollout or on a node that is down.
-        let replaced = since.filter(|_| !same(&task.image, service.image()));
-        let end = end.map(|end| replaced.map_or(end, |replaced| end.min(replaced)));
-        if run_time(task, service, now).is_some() {
-            trace.was(if task.state == TaskState::Running { task.since } else { task.created }, end);
-        } else {
-            trace.until = trace.until.max(end);
-        }
-    }
 }
 
 impl RunEvidence {
@@ -367,7 +338,13 @@ impl RunEvidence {
         let digest = digest_of(text);
         let nodes = match &digest {
             Some(digest) => ran_on(world, group, digest.as_str(), did_run).into_keys().collect(),
-            None => hosts(world, service, &tasks),
+            None => {
+                let now = world.heard.unwrap_or_default();
+                let ids = tasks.iter().filter(|task| did_run(task, service, now)).filter_map(|task| task.node.as_ref());
+                let names: BTreeSet<String> =
+                    ids.filter_map(|id| Some(world.nodes.get(id)?.hostname.clone())).collect();
+                names.into_iter().collect()
+            }
         };
         RollbackCandidate {
             digest,
@@ -380,14 +357,6 @@ impl RunEvidence {
             copy: EngineCopy::Unknown,
         }
     }
-}
-
-/// Returns the host names of the tasks that run or are proven to have run.
-fn hosts(world: &World, service: &Service, tasks: &[&Task]) -> Vec<String> {
-    let now = world.heard.unwrap_or_default();
-    let ids = tasks.iter().filter(|task| did_run(task, service, now)).filter_map(|task| task.node.as_ref());
-    let names: BTreeSet<String> = ids.filter_map(|id| Some(world.nodes.get(id)?.hostname.clone())).collect();
-    names.into_iter().collect()
 }
 
 impl RollbackCandidate {

@@ -2,7 +2,7 @@
 
 use super::in_force;
 use super::service_steps::unit_of;
-use crate::history::{ServiceChangeEntry, known, steps};
+use crate::history::{known, steps};
 use crate::image::{ImageRef, digest_of, same};
 use crate::journal::StepState;
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
@@ -102,7 +102,11 @@ pub fn of(world: &World, group: &GroupKey, in_force: &PinDoc, service: &Service)
     let right = known.iter().find(|one| is_right(&due, &one.places.image)).and_then(|one| one.last);
     // Its last task ended a little after the update that replaced it.
     let right = right.map(|right| since.map_or(right, |since| right.min(since)));
-    let by = who(service, steps.first());
+    let by = match steps.first() {
+        // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
+        Some(step) if step.after.image == has => DriftAuthor::Change(step.entry.slot.change.clone()),
+        _ => likely_author(service),
+    };
     let places = fixed.map(|step| step.after.clone());
     Some(Drift { key: key.clone(), due, places, has: has.to_owned(), since, right, by })
 }
@@ -124,14 +128,6 @@ fn is_right(due: &str, has: &str) -> bool {
 fn bare(image: &str) -> Option<(String, String, Option<String>)> {
     let image = ImageRef::parse(image).ok()?;
     Some((image.host, image.path, image.tag))
-}
-
-fn who(service: &Service, newest: Option<&ServiceChangeEntry<'_>>) -> DriftAuthor {
-    // A service that is done keeps its image although its change does not complete, and the pins stay as they were.
-    if let Some(step) = newest.filter(|step| step.after.image == service.image()) {
-        return DriftAuthor::Change(step.entry.slot.change.clone());
-    }
-    likely_author(service)
 }
 
 /// Returns the likely author of a service's last update, if pinnace did not make it.

@@ -11,7 +11,7 @@ use crate::image::registry::FactQuery;
 use crate::image::{is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState};
 use crate::plan::finding::Code;
-use crate::plan::{ImageRecord, PlacedImageStep, Plan, Step};
+use crate::plan::{ImageRecord, PlacedImageStep, Step};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, Task, TaskState};
 use crate::text::sanitize::clean;
@@ -168,12 +168,20 @@ pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str)
         // Nodes that could not get an image say nothing against one that ran.
         failed.push(None);
     }
-    let mut found = conclude(&runs, &failed);
-    found.was_missing = missing.iter().max() > runs.iter().map(|run| &run.until).max();
-    if found.verdict == RunVerdict::NotKnown && runs_in_sibling(world, group, service, image) {
-        (found.verdict, found.in_sibling) = (RunVerdict::Ran, true);
-    }
-    found
+    let is_proven = runs.iter().any(|run| run.conclusive);
+    let in_sibling = runs.is_empty() && failed.is_empty() && runs_in_sibling(world, group, service, image);
+    let verdict = if !is_proven && !failed.is_empty() {
+        RunVerdict::FailedHere
+    } else if runs.is_empty() && !in_sibling {
+        RunVerdict::NotKnown
+    } else {
+        RunVerdict::Ran
+    };
+    let longest = if verdict == RunVerdict::Ran { runs.iter().filter_map(|run| run.length).max() } else { None };
+    let ended = runs.iter().filter(|run| run.conclusive).filter_map(|run| run.until).max();
+    let failed_last = is_proven && failed.iter().flatten().max() > ended.as_ref();
+    let was_missing = missing.iter().max() > runs.iter().map(|run| &run.until).max();
+    ImageEvidence { verdict, longest, failed_last, in_sibling, was_missing }
 }
 
 /// Returns the newest change to an image, if it was applied despite a warning about another edit and did not succeed.
@@ -183,12 +191,10 @@ fn change_despite_edit<'a>(
     service: &Service,
     image: &str,
 ) -> Option<&'a ChangeEntry> {
-    let to_it = |plan: &Plan| {
-        plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image)).map(|placed| placed.at)
-    };
     world.history(group).newest_first().find_map(|entry| {
         let plan = &entry.record.as_ref()?.plan;
-        let has_failed = entry.step_state(to_it(plan)?) != StepState::Done;
+        let placed = plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image))?;
+        let has_failed = entry.step_state(placed.at) != StepState::Done;
         Some((has_failed && plan.finds(Code::OtherEdit, &service.name)).then_some(entry))
     })?
 }
@@ -208,21 +214,6 @@ fn runs_in_sibling(world: &World, group: &GroupKey, service: &Service, image: &s
 /// Returns whether tasks of a service run, or ran to their end: a service that wants none is well, and proves nothing.
 fn has_tasks(world: &World, service: &Service) -> bool {
     world.health(&service.id).is_some_and(|health| health.running > 0 || health.state == HealthState::Finished)
-}
-
-/// Weighs runs against failures.
-fn conclude(runs: &[ProvenRun], failed: &[Option<Time>]) -> ImageEvidence {
-    let conclusive = || runs.iter().filter(|run| run.conclusive);
-    let is_proven = conclusive().next().is_some();
-    let verdict = match (is_proven, failed.is_empty(), runs.is_empty()) {
-        (true, ..) | (false, true, false) => RunVerdict::Ran,
-        (false, false, _) => RunVerdict::FailedHere,
-        (false, true, true) => RunVerdict::NotKnown,
-    };
-    let longest = runs.iter().filter_map(|run| run.length).max().filter(|_| verdict == RunVerdict::Ran);
-    let ended = conclusive().filter_map(|run| run.until).max();
-    let failed_last = is_proven && failed.iter().flatten().max() > ended.as_ref();
-    ImageEvidence { verdict, longest, failed_last, in_sibling: false, was_missing: false }
 }
 
 /// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
@@ -261,11 +252,13 @@ fn journal_says(
     service: &Service,
     text: &str,
 ) -> Option<(JournalVerdict, Option<Time>)> {
-    let outcomes = world.history(group).newest_first().filter_map(|entry| {
-        let plan = &entry.record.as_ref()?.plan;
+    let mut lacked = None;
+    for entry in world.history(group).newest_first() {
+        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
         let units = &plan.steps;
         // Another number of replicas says nothing about the image: a new task may fail for lack of room.
-        let at = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image))?.at;
+        let placed = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image));
+        let Some(PlacedImageStep { at, .. }) = placed else { continue };
 
         let began = entry.slot.labels.at.or(entry.slot.created);
         // A change of a service without tasks is done at once, and proves nothing.
@@ -281,28 +274,18 @@ fn journal_says(
             ChangeState::Partial if units.iter().enumerate().all(is_kept) => ChangeState::Failed,
             state => state,
         };
-        let verdict = match (entry.step_state(at), change) {
-            (StepState::Done, _) if tasks == 0 => return None,
-            (StepState::Done, _) => JournalVerdict::Ran,
-            _ if plan.finds(Code::OtherEdit, &service.name) => return None,
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if !is_last => return None,
+        match (entry.step_state(at), change) {
+            (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
+            _ if plan.finds(Code::OtherEdit, &service.name) => {}
             // Of a change that the operator took back or left in part, a step can have failed on its way back.
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed)
-                if lacked_since(world, service, text, began) =>
-            {
-                JournalVerdict::Lacked
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_last => {
+                if !lacked_since(world, service, text, began) {
+                    return Some((JournalVerdict::Failed, began));
+                }
+                lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
             }
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) => JournalVerdict::Failed,
-            _ => return None,
-        };
-        Some((verdict, began))
-    });
-    let mut lacked = None;
-    for outcome in outcomes {
-        if outcome.0 != JournalVerdict::Lacked {
-            return Some(outcome);
+            _ => {}
         }
-        lacked = lacked.or(Some(outcome));
     }
     lacked
 }
@@ -361,10 +344,8 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     };
     let previous = || service.previous.as_ref().map(|previous| previous.image.clone()).filter(|image| well(image));
     // For a stopped service, or one whose node is down, the spec is the last evidence.
-    let rests = matches!(
-        world.health(&service.id).map(|health| health.state),
-        Some(HealthState::Stopped | HealthState::NodeDown | HealthState::Unknown)
-    );
+    let state = world.health(&service.id).map(|health| health.state);
+    let rests = matches!(state, Some(HealthState::Stopped | HealthState::NodeDown | HealthState::Unknown));
     let spec = || (rests && well(service.image())).then(|| service.image().to_owned());
     newest(true).or_else(of_journal).or_else(spec).or_else(previous).or_else(|| newest(false))
 }

@@ -40,7 +40,11 @@ pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -
     let known = KnownEvents::new(known);
     let mut queries = BTreeSet::new();
     let mut found: Vec<ExternalEvent> = world.nodes.values().filter_map(|node| of_node(node, now)).collect();
-    found.extend(world.node_edits().iter().map(of_node_edit));
+    for NodeEdit { node, name, action, revision, at, .. } in world.node_edits() {
+        let (id, name, condition) = (node.clone(), name.clone(), (*action).to_owned());
+        let what = ExternalEventKind::Node { id, name, condition, revision: *revision };
+        found.push(ExternalEvent { at: *at, engine_at: None, is_seen_time: false, by: String::new(), what });
+    }
     for (group, _) in world.groups() {
         for service in world.members(group) {
             let update = ServiceUpdate::last(group, service, world.seen_edit(service));
@@ -69,13 +73,6 @@ fn of_node(node: &Node, now: Time) -> Option<ExternalEvent> {
     // A setting is at least as old as the last write of the node: one that was drained for days is no news of now.
     let written = node.written.filter(|written| node.state != NodeState::Down && *written < now);
     Some(ExternalEvent { at: written.unwrap_or(now), engine_at: None, is_seen_time: true, by: String::new(), what })
-}
-
-fn of_node_edit(edit: &NodeEdit) -> ExternalEvent {
-    let NodeEdit { node, name, action, revision, at, .. } = edit;
-    let (id, name, condition) = (node.clone(), name.clone(), (*action).to_owned());
-    let what = ExternalEventKind::Node { id, name, condition, revision: *revision };
-    ExternalEvent { at: *at, engine_at: None, is_seen_time: false, by: String::new(), what }
 }
 
 /// Returns an update by another client that is not known yet.
@@ -167,15 +164,10 @@ pub(super) fn external_deploy(world: &World, group: &GroupKey, service: &Service
 
 /// Returns whether a change explains an event. An event may be `early` by so much before the change began.
 pub(super) fn is_explained(world: &World, event: &ExternalEvent, early: Duration) -> bool {
-    match ServiceUpdate::of(event) {
-        Some(update) => update.is_explained(world, early),
-        None => is_node_explained(world, event),
+    if let Some(update) = ServiceUpdate::of(event) {
+        return update.is_explained(world, early);
     }
-}
-
-/// Returns whether a change of nodes explains the condition that a node was found in: the newest one that began before
-/// left it so, or was under way.
-fn is_node_explained(world: &World, event: &ExternalEvent) -> bool {
+    // The condition of a node is explained if the newest change that began before left it so, or was under way.
     let ExternalEventKind::Node { id, condition, .. } = &event.what else { return false };
     let (path, value_then) = match condition.as_str() {
         "drained" => (AVAILABILITY, "drain"),

@@ -273,13 +273,8 @@ fn remembered(revision: &Revision, world: &World, group: &GroupKey, service: &Se
     };
     let of_image =
         || (!same(image, service.image()) && evidence(world, group, service, image).has_failed()).then_some(false);
-    match world
-        .memory()
-        .was_well(&service.id, &revision.text, image)
-        .or_else(of_journal)
-        .or_else(of_records)
-        .or_else(of_image)
-    {
+    let was_well = world.memory().was_well(&service.id, &revision.text, image);
+    match was_well.or_else(of_journal).or_else(of_records).or_else(of_image) {
         Some(true) => RunVerdict::Ran,
         Some(false) => RunVerdict::FailedHere,
         None => RunVerdict::NotKnown,

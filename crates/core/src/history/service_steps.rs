@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::image::registry::FactQuery;
-use crate::journal::{ChangeEntry, ChangeState, ExternalEventKind, GroupHistory, StepState};
+use crate::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
 use crate::pins::PinScope;
 use crate::plan::{ImageStep, SpecEdit};
 use crate::swarm::id::ChangeId;
@@ -70,19 +70,6 @@ pub(crate) fn unread<'a>(
 ) -> BTreeSet<FactQuery> {
     let unread = entries.filter(|entry| entry.record.is_none() && !history.is_gone(entry));
     unread.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect()
-}
-
-/// The observer of the events in this machine's log.
-pub(super) const THIS_MACHINE: &str = "this machine";
-
-/// Returns the images that deploys by other clients replaced in a service, as this machine saw them.
-pub(super) fn replaced_images<'a>(world: &'a World, service: &'a Service) -> impl Iterator<Item = (&'a str, Time)> {
-    world.events().iter().filter_map(|event| match &event.what {
-        ExternalEventKind::Deployed { service_id, from, .. } if *service_id == service.id && !from.is_empty() => {
-            Some((from.as_str(), event.at))
-        }
-        _ => None,
-    })
 }
 
 /// Returns the step of a change that edited the image of this service or restarted its tasks, with its state; `Ok(None)` if

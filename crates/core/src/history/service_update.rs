@@ -154,23 +154,9 @@ impl<'a> ServiceUpdate<'a> {
     /// Returns whether a change explains the update: it was open at that time, and its record names the image or the edited
     /// fields. Until the record is read it may. An update may be `early` by so much before the change began.
     pub(super) fn is_explained(&self, world: &World, early: Duration) -> bool {
-        match self.edit {
-            UpdateEdit::Image { to, .. } | UpdateEdit::EngineRollback { to } => {
-                self.is_image_explained(world, to, early)
-            }
-            UpdateEdit::Others { .. } => self.author(world, early) != UpdateAuthor::AnotherClient,
-        }
-    }
-
-    /// Returns the query for the record that must be read before it is known who made the update.
-    pub(super) fn query(&self, world: &World) -> Option<FactQuery> {
-        match self.author(world, TOLERANCE) {
-            UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
-            _ => None,
-        }
-    }
-
-    fn is_image_explained(&self, world: &World, to: &str, early: Duration) -> bool {
+        let (UpdateEdit::Image { to, .. } | UpdateEdit::EngineRollback { to }) = self.edit else {
+            return self.author(world, early) != UpdateAuthor::AnotherClient;
+        };
         let history = world.history(self.group);
         history.newest_first().filter(|entry| self.may_be_of(entry, early)).any(|entry| {
             let Some(record) = &entry.record else { return self.ended(entry).is_some() || !history.is_gone(entry) };
@@ -180,6 +166,14 @@ impl<'a> ServiceUpdate<'a> {
                 is_forward || (may_go_back(entry, at) && same(&step.from.image, to))
             })
         })
+    }
+
+    /// Returns the query for the record that must be read before it is known who made the update.
+    pub(super) fn query(&self, world: &World) -> Option<FactQuery> {
+        match self.author(world, TOLERANCE) {
+            UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
+            _ => None,
+        }
     }
 
     /// Returns whether an update to a step's image may be the step's own. After a change was superseded, another client may

@@ -17,7 +17,7 @@ use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
 use crate::history::{ImageEvidence, evidence};
 use crate::image::registry::{FactQuery, Facts};
-use crate::image::{Digest, ImageRef, digest_of, is_named, same};
+use crate::image::{ImageRef, digest_of, is_named, same};
 use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
@@ -88,36 +88,21 @@ pub enum TargetSearch {
     Needs(BTreeSet<FactQuery>),
 }
 
-/// What is known of the builds that references name.
-#[derive(Clone, Copy)]
-struct KnownBuilds<'a> {
-    world: &'a World,
-    facts: &'a Facts,
-    group: &'a GroupKey,
-}
-
-impl KnownBuilds<'_> {
-    /// Returns whether two references are known to name the same build: equal ones, or tags of one digest.
-    fn are_same(self, one: &str, other: &str) -> bool {
-        if is_named(one, other) {
-            return true;
-        }
-        match (self.facts.digest(one), self.facts.digest(other)) {
-            (Some(one), Some(other)) => one == other,
-            // What ran by the tag alone was the build that it is known to have named.
-            (None, Some(other)) => self.has_named(one, &other),
-            (_, None) => false,
-        }
+/// Returns whether two references are known to name the same build: equal ones, or tags of one digest.
+fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, other: &str) -> bool {
+    if is_named(one, other) {
+        return true;
     }
-
-    /// Returns whether a service or a change of the group has a tag together with this digest.
-    fn has_named(self, tag: &str, digest: &Digest) -> bool {
-        let is_it = |image: &str| image.split('@').next() == Some(tag) && digest_of(image).as_ref() == Some(digest);
-        let records = self.world.history(self.group).newest_first().filter_map(|entry| entry.record.as_ref());
-        let mut steps = records.flat_map(|record| &record.plan.steps).filter_map(Step::service);
-        self.world.members(self.group).any(|service| is_it(service.image()))
-            || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
+    let Some(digest) = facts.digest(other) else { return false };
+    if let Some(own) = facts.digest(one) {
+        return own == digest;
     }
+    // What ran by the tag alone was the build that a service or a change of the group has together with it.
+    let is_it = |image: &str| image.split('@').next() == Some(one) && digest_of(image).as_ref() == Some(&digest);
+    let records = world.history(group).newest_first().filter_map(|entry| entry.record.as_ref());
+    let mut steps = records.flat_map(|record| &record.plan.steps).filter_map(Step::service);
+    world.members(group).any(|service| is_it(service.image()))
+        || steps.any(|step| is_it(&step.from.image) || is_it(&step.to.image))
 }
 
 /// Finds the default rollback target of a service.
@@ -135,19 +120,17 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
     let image = &good.places.image;
     let is_usable = || {
         let past = evidence(world, group, service, image);
-        !past.has_failed() && !past.was_missing && !KnownBuilds { world, facts, group }.are_same(image, service.image())
+        !past.has_failed() && !past.was_missing && !is_same_build(world, facts, group, image, service.image())
     };
     let whole = RollbackTarget::from(good);
     match by_image {
         // Without running tasks to keep, the journal's target is as good, and says which pins go with it.
         TargetSearch::Found(way) if same(&way.places.image, image) => {
-            let is_enough = !present.has_other_parts(good) && good.running == 0;
+            if !present.has_other_parts(good) && good.running == 0 {
+                return TargetSearch::Found(way);
+            }
             let places = EditableFields { update: way.places.update.clone(), ..whole.places };
-            TargetSearch::Found(if is_enough {
-                way
-            } else {
-                Box::new(RollbackTarget { places, revision: whole.revision, ..*way })
-            })
+            TargetSearch::Found(Box::new(RollbackTarget { places, revision: whole.revision, ..*way }))
         }
         _ if present.has_other_parts(good) => TargetSearch::Found(Box::new(whole)),
         TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable() => {
@@ -171,9 +154,9 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     if !world.knows_history(&service.id) {
         return want(FactQuery::Tasks(service.id.clone()));
     }
-    let builds = KnownBuilds { world, facts, group };
-    let is_target =
-        |image: &str| !builds.are_same(image, service.image()) && evidence(world, group, service, image).is_good();
+    let is_target = |image: &str| {
+        !is_same_build(world, facts, group, image, service.image()) && evidence(world, group, service, image).is_good()
+    };
     if let Some(previous) = service.previous.as_ref().filter(|previous| is_target(&previous.image)) {
         return TargetSearch::Found(Box::new(RollbackTarget {
             places: previous.clone(),
@@ -210,7 +193,6 @@ pub(crate) fn journal_way(
 ) -> Result<Option<TargetSearch>, ChangeId> {
     let (mut now, mut redeployed) = (service.places.clone(), None);
     let deployed = external_deploy(world, group, service);
-    let builds = KnownBuilds { world, facts, group };
     for entry in world.history(group).newest_first() {
         let Some((step, state)) = unit_of(world, group, entry, service)? else { continue };
         if matches!(state, StepState::Untouched | StepState::RolledBack | StepState::Superseded) {
@@ -224,7 +206,7 @@ pub(crate) fn journal_way(
         if state == StepState::Done && step.restore().is_some_and(is_restored) {
             return Ok(Some(TargetSearch::AlreadyRolledBack(entry.slot.change.clone())));
         }
-        if builds.are_same(&step.from.image, &step.to.image) {
+        if is_same_build(world, facts, group, &step.from.image, &step.to.image) {
             // A redeploy with the same image, or the digest of its tag: the tag alone does not lead back to another build.
             now = undone(&now, &step.edits, &step.from.image);
             redeployed = Some(&step.from.image).filter(|image| digest_of(image).is_none());

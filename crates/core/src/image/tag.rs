@@ -162,9 +162,7 @@ pub(crate) fn family(tag: &str) -> String {
     let mut parts: Vec<String> = tag.split('-').map(str::to_owned).collect();
     if let Some(version) = leading(tag) {
         let prefix = if tag.starts_with('v') { "v" } else { "" };
-        if let Some(first) = parts.first_mut() {
-            *first = format!("{prefix}{}", version.major());
-        }
+        parts[0] = format!("{prefix}{}", version.major());
     }
     if parts.len() > 1 && !constancy(tag).floats() {
         if parts.last().is_some_and(|part| constancy(&format!("x-{part}")) != constancy("x-word")) {

@@ -85,13 +85,6 @@ impl JournalPlace {
         }
     }
 
-    fn look(&self, entry: &str) -> String {
-        match self {
-            Self::Swarm => format!("`docker config inspect {entry}`"),
-            Self::Folder(folder) => format!("`cat {folder}/{entry}.json`"),
-        }
-    }
-
     fn remove(&self, entry: &str) -> String {
         match self {
             Self::Swarm => format!("`docker config rm {entry}`"),
@@ -101,7 +94,11 @@ impl JournalPlace {
 
     /// Leaves an entry to the operator, with the commands.
     fn by_hand(&self, entry: &str, what: &str) -> JournalRepair {
-        let (look, remove) = (self.look(entry), self.remove(entry));
+        let look = match self {
+            Self::Swarm => format!("`docker config inspect {entry}`"),
+            Self::Folder(folder) => format!("`cat {folder}/{entry}.json`"),
+        };
+        let remove = self.remove(entry);
         JournalRepair::Keep(format!(
             "{what}; look at it with {look}, and remove it with {remove} if nobody can mend it"
         ))
@@ -143,30 +140,20 @@ fn slot(read: Option<ChangeSlot>, name: &str, labels: &BTreeMap<String, String>,
     let (group, number) = name.trim_start_matches(SLOT).rsplit_once('.').unwrap_or_default();
     let text = labels.get("pinnace.text").and_then(|text| GroupKey::parse(text));
     let change = serde_json::from_slice::<SlotData>(data).map(|data| data.change);
-    let why = match number_mistake(number) {
-        Some(why) => Some(why.to_owned()),
-        None if version.is_none() => Some("it has no version".to_owned()),
-        None if labels.get(LABEL_GROUP).is_none_or(|hash| hash != group)
-            || text.is_none_or(|text| text.hash() != group) =>
-        {
-            Some("its labels and its name are of different groups".to_owned())
+    let is_of_group =
+        labels.get(LABEL_GROUP).is_some_and(|hash| hash == group) && text.is_some_and(|text| text.hash() == group);
+    let why = match (number_mistake(number), change, read) {
+        (Some(why), ..) => why.to_owned(),
+        _ if version.is_none() => "it has no version".to_owned(),
+        _ if !is_of_group => "its labels and its name are of different groups".to_owned(),
+        (_, Err(error), _) => format!("its data is not that of a change: {error}"),
+        (_, Ok(change), _) if labels.get("pinnace.change") != Some(&change.to_string()) => {
+            "its labels and its data name different changes".to_owned()
         }
-        None => match &change {
-            Err(error) => Some(format!("its data is not that of a change: {error}")),
-            Ok(change) if labels.get("pinnace.change") != Some(&change.to_string()) => {
-                Some("its labels and its data name different changes".to_owned())
-            }
-            Ok(_) => None,
-        },
+        (.., None) => "it cannot be read".to_owned(),
+        (.., Some(slot)) => return AuditedContent::Slot(Box::new(slot)),
     };
-    match (why, read) {
-        (None, Some(slot)) => AuditedContent::Slot(Box::new(slot)),
-        (why, _) => AuditedContent::BadSlot {
-            why: why.unwrap_or_else(|| "it cannot be read".to_owned()),
-            group: group.to_owned(),
-            seq: number.parse().ok(),
-        },
-    }
+    AuditedContent::BadSlot { why, group: group.to_owned(), seq: number.parse().ok() }
 }
 
 fn record(data: &[u8]) -> AuditedContent {
@@ -190,7 +177,21 @@ pub fn audit(
     place: &JournalPlace,
     known: impl Fn(&str) -> Option<ChangeRecord>,
 ) -> Vec<FaultyEntry> {
-    let audit = Audit::of(stored, place, known);
+    let (changes, numbers) = (BTreeSet::new(), BTreeMap::new());
+    let mut audit = Audit { slots: BTreeMap::new(), records: BTreeMap::new(), changes, numbers, place, known };
+    for one in stored {
+        if let AuditedContent::Slot(slot) = &one.content {
+            audit.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
+        }
+        if let AuditedContent::Slot(slot) | AuditedContent::Newer(Some(slot)) = &one.content {
+            audit.changes.insert(&slot.change);
+            let newest = audit.numbers.entry(&slot.group_hash).or_default();
+            *newest = slot.seq.max(*newest);
+        } else if let Some(change) = one.name.strip_prefix(RECORD) {
+            audit.records.insert(change, one);
+        }
+    }
+
     let mut found: Vec<FaultyEntry> = stored.iter().filter_map(|one| audit.fault(one)).collect();
     found.extend(audit.slots.values().flat_map(BTreeMap::values).filter_map(|(_, slot)| audit.without_record(slot)));
     found.sort_by(|one, other| one.config.cmp(&other.config));
@@ -209,24 +210,6 @@ struct Audit<'a, F> {
 }
 
 impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
-    fn of(stored: &'a [AuditedConfig], place: &'a JournalPlace, known: F) -> Self {
-        let (changes, numbers) = (BTreeSet::new(), BTreeMap::new());
-        let mut audit = Self { slots: BTreeMap::new(), records: BTreeMap::new(), changes, numbers, place, known };
-        for one in stored {
-            if let AuditedContent::Slot(slot) = &one.content {
-                audit.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
-            }
-            if let AuditedContent::Slot(slot) | AuditedContent::Newer(Some(slot)) = &one.content {
-                audit.changes.insert(&slot.change);
-                let newest = audit.numbers.entry(&slot.group_hash).or_default();
-                *newest = slot.seq.max(*newest);
-            } else if let Some(change) = one.name.strip_prefix(RECORD) {
-                audit.records.insert(change, one);
-            }
-        }
-        audit
-    }
-
     /// Returns the slots of a change that its record describes, or all of them if the record cannot be read.
     fn slots_of(&self, change: &str) -> impl Iterator<Item = &'a ChangeSlot> {
         self.slots.values().flat_map(BTreeMap::values).map(|(_, slot)| *slot).filter(move |slot| slot.change == change)
@@ -257,7 +240,15 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             }
             AuditedContent::Slot(slot) => self.misplaced(slot)?,
             AuditedContent::BadRecord(why) => self.bad_record(one, why),
-            AuditedContent::Record(record) => self.unclaimed(record)?,
+            AuditedContent::Record(record) => {
+                // A record whose claim was refused goes with the next change; nothing removes one that no change can claim.
+                let is_usual = record.plan.parent <= self.newest(&record.plan.group.hash());
+                let is_claimed = self.changes.contains(record.change.as_str());
+                if is_claimed || is_usual || record.plan.kind == PlanKind::ExternalDeploy {
+                    return None;
+                }
+                ("it belongs to no change".to_owned(), NO_HARM.to_owned(), JournalRepair::Remove)
+            }
             AuditedContent::Log if one.bytes > LARGE_LOG => {
                 let why = format!("it has {} bytes, more than any log", one.bytes);
                 (why, "it takes the room of other entries".to_owned(), JournalRepair::Remove)
@@ -308,16 +299,6 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             None => JournalRepair::Remove,
         };
         (why, harm, repair)
-    }
-
-    /// Returns the fault of a record that no slot names, and that nothing removes: no change can claim it. One whose claim
-    /// was refused goes with the next change.
-    fn unclaimed(&self, record: &ChangeRecord) -> Option<(String, String, JournalRepair)> {
-        let is_usual = record.plan.parent <= self.newest(&record.plan.group.hash());
-        if self.changes.contains(record.change.as_str()) || record.plan.kind == PlanKind::ExternalDeploy || is_usual {
-            return None;
-        }
-        Some(("it belongs to no change".to_owned(), NO_HARM.to_owned(), JournalRepair::Remove))
     }
 
     /// Returns the fault of a change without a record.

@@ -198,21 +198,6 @@ impl LoggedChange {
         let (prepared, claimed, refused, ended) = (None, None, None, None);
         Self { group, prepared, claimed, refused, units: BTreeMap::new(), ended, events: Vec::new() }
     }
-
-    fn learn(&mut self, event: LocalEvent) {
-        match event.kind() {
-            Some(LoggedEventKind::Prepare { record }) => self.prepared = Some(record.clone()),
-            Some(LoggedEventKind::Claimed { seq, config }) => self.claimed = Some((*seq, config.clone())),
-            Some(LoggedEventKind::Refused { why }) => self.refused = Some(why.clone()),
-            Some(LoggedEventKind::Unit { unit, state }) => {
-                self.units.insert(*unit, *state);
-            }
-            Some(LoggedEventKind::End { state }) => self.ended = Some(*state),
-            Some(LoggedEventKind::Note { .. } | LoggedEventKind::Seen { .. } | LoggedEventKind::Happened { .. })
-            | None => {}
-        }
-        self.events.push(event);
-    }
 }
 
 /// Folds events, in the order written, into changes by id.
@@ -224,7 +209,18 @@ pub fn fold(events: impl IntoIterator<Item = LocalEvent>) -> BTreeMap<ChangeId, 
             continue;
         }
         let change = changes.entry(event.change.clone()).or_insert_with(|| LoggedChange::new(group));
-        change.learn(event);
+        match event.kind() {
+            Some(LoggedEventKind::Prepare { record }) => change.prepared = Some(record.clone()),
+            Some(LoggedEventKind::Claimed { seq, config }) => change.claimed = Some((*seq, config.clone())),
+            Some(LoggedEventKind::Refused { why }) => change.refused = Some(why.clone()),
+            Some(LoggedEventKind::Unit { unit, state }) => {
+                change.units.insert(*unit, *state);
+            }
+            Some(LoggedEventKind::End { state }) => change.ended = Some(*state),
+            Some(LoggedEventKind::Note { .. } | LoggedEventKind::Seen { .. } | LoggedEventKind::Happened { .. })
+            | None => {}
+        }
+        change.events.push(event);
     }
     changes
 }

@@ -97,21 +97,38 @@ struct StoreIndex<'a> {
 /// never be claimed, that is once its group has a slot newer than the record's parent. Of the external
 /// deploys, the newest of every service is kept, and 50 records per group. No wall clock decides anything.
 pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
-    let mut store = StoreIndex::of(stored);
-    let mut gone = store.take_old_logs();
+    let mut store = StoreIndex { slots: BTreeMap::new(), records: BTreeMap::new(), logs: BTreeMap::new() };
+    for one in stored {
+        match &one.part {
+            JournalEntryContent::ChangeSlot(slot) => {
+                store.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
+            }
+            JournalEntryContent::Record { change, record } => {
+                store.records.insert(change, (one, record.as_deref()));
+            }
+            JournalEntryContent::Log { change } => store.logs.entry(change).or_default().push(one),
+        }
+    }
+
+    let mut gone = Vec::new();
+    for (_, slot) in store.slots.values().flat_map(|slots| slots.values().rev().skip(LOGGED)) {
+        if slot.labels.state.is_terminal() && !slot.is_foreign() {
+            let logs = store.logs.remove(&slot.change).unwrap_or_default();
+            gone.extend(logs.into_iter().map(|log| DeletionChain { ids: vec![log.id.clone()], bytes: log.bytes }));
+        }
+    }
     gone.extend(store.strays());
     let mut left: usize = stored.iter().map(|one| one.bytes).sum();
     left -= gone.iter().map(|chain| chain.bytes).sum::<usize>();
     let mut queues: Vec<(usize, std::vec::IntoIter<DeletionChain>)> = Vec::new();
     for (all, candidates) in store.seen().into_iter().chain(store.changes()) {
-        let bytes = all.bytes;
         let over = all.count.saturating_sub(MOST).min(candidates.len());
         let mut queue = candidates.into_iter();
         let first: Vec<DeletionChain> = queue.by_ref().take(over).collect();
         let freed: usize = first.iter().map(|chain| chain.bytes).sum();
         left -= freed;
         gone.extend(first);
-        queues.push((bytes - freed, queue));
+        queues.push((all.bytes - freed, queue));
     }
     while left > BYTES {
         // The group with the most bytes loses its oldest change first.
@@ -132,32 +149,6 @@ struct GroupUsage {
 }
 
 impl<'a> StoreIndex<'a> {
-    fn of(stored: &'a [StoredConfig]) -> Self {
-        let mut store = Self { slots: BTreeMap::new(), records: BTreeMap::new(), logs: BTreeMap::new() };
-        for one in stored {
-            match &one.part {
-                JournalEntryContent::ChangeSlot(slot) => {
-                    store.slots.entry(&slot.group_hash).or_default().insert(slot.seq, (one, slot));
-                }
-                JournalEntryContent::Record { change, record } => {
-                    store.records.insert(change, (one, record.as_deref()));
-                }
-                JournalEntryContent::Log { change } => store.logs.entry(change).or_default().push(one),
-            }
-        }
-        store
-    }
-
-    fn take_old_logs(&mut self) -> Vec<DeletionChain> {
-        let mut old = Vec::new();
-        for (_, slot) in self.slots.values().flat_map(|slots| slots.values().rev().skip(LOGGED)) {
-            if slot.labels.state.is_terminal() && !slot.is_foreign() {
-                old.extend(self.logs.remove(&slot.change).unwrap_or_default());
-            }
-        }
-        old.into_iter().map(|log| DeletionChain { ids: vec![log.id.clone()], bytes: log.bytes }).collect()
-    }
-
     fn chain(&self, slot: Option<&StoredConfig>, change: &ChangeId) -> DeletionChain {
         let record = self.records.get(change).map(|(stored, _)| *stored);
         let logs = self.logs.get(change).into_iter().flatten().copied();
@@ -224,12 +215,10 @@ impl<'a> StoreIndex<'a> {
     fn seen(&self) -> Vec<(GroupUsage, Vec<DeletionChain>)> {
         let mut groups: BTreeMap<String, Vec<(&ChangeId, &ChangeRecord)>> = BTreeMap::new();
         for (change, (_, record)) in &self.records {
-            let Some(record) =
-                record.filter(|one| one.plan.kind == PlanKind::ExternalDeploy && one.v <= super::VERSION)
-            else {
-                continue;
-            };
-            groups.entry(record.plan.group.hash()).or_default().push((change, record));
+            let Some(record) = *record else { continue };
+            if record.plan.kind == PlanKind::ExternalDeploy && record.v <= super::VERSION {
+                groups.entry(record.plan.group.hash()).or_default().push((change, record));
+            }
         }
         let of = |records: Vec<(&ChangeId, &ChangeRecord)>| {
             let mut known: BTreeSet<Target<'_>> = BTreeSet::new();

@@ -82,7 +82,13 @@ pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, 
     let mut reader = DatabaseSpecReader { group, world, remarks: Vec::new(), names: BTreeSet::new() };
     let spec = reader.find(&value).ok_or(ImportError::NoSpec)?;
     let read = reader.spec(spec);
-    reader.tell_names();
+    if !reader.names.is_empty() {
+        let shown = reader.names.iter().take(NAMES).map(String::as_str).collect::<Vec<_>>().join(", ");
+        let more = reader.names.len().saturating_sub(NAMES);
+        let more = if more == 0 { String::new() } else { format!(", and {more} more") };
+        let message = format!("not imported, because pins only set images: {shown}{more}");
+        reader.remark(message, "change it in the control plane");
+    }
     Ok(PinImport { text: read.text(group), told: read.describe(), remarks: reader.remarks })
 }
 
@@ -177,9 +183,36 @@ impl DatabaseSpecReader<'_> {
                 self.add(&mut read, PinScope::Member(name), image);
             }
         }
-        self.versions(&mut read, &versions);
+        // A pin document has one version for the whole database: that of the db nodes, if all have the same.
+        let mut all: Vec<&Option<String>> = versions.iter().map(|(_, version)| version).collect();
+        all.dedup();
+        if let (None, [Some(one)]) = (&read.postgres, all.as_slice()) {
+            read.postgres = Some(one.clone());
+        }
+        for (name, version) in &versions {
+            if let Some(own) = version.as_ref().filter(|_| *version != read.postgres) {
+                let message =
+                    format!("{} sets its own postgres version {}: it is not imported", clean(name), clean(own));
+                self.remark(message, "pin its image instead: a pin document has one version for the whole database");
+            }
+        }
         for (at, service) in self.list(spec.get("services"), "services").iter().enumerate() {
-            self.service(&mut read, service, at);
+            // The image of a supporting service applies to all services in the swarm with its id.
+            let Some(id) = self.named(service, "service_id", "services", at) else { continue };
+            self.rest(service, &["service_id", "orchestrator_opts"], "services[].");
+            let opts = self.opts(service.get("orchestrator_opts"), "services[].orchestrator_opts");
+            let Some(image) = opts.and_then(|opts| opts.image) else { continue };
+            let (group, world) = (self.group, self.world);
+            let mine = world.members(group).filter(|service| service.label(SERVICE_ID) == Some(&id));
+            let names: Vec<String> = mine.map(|service| service.name.clone()).collect();
+            if names.is_empty() {
+                let message =
+                    format!("the swarm has no service `{}` of {group}: its image is not imported", clean(&id));
+                self.remark(message, "pin it when it exists");
+            }
+            for name in names {
+                self.add(&mut read, PinScope::Service(name), image.clone());
+            }
         }
         let taken = ["postgres_version", "spock_version", "orchestrator_opts", "nodes", "services"];
         // Fields that a request or a response has beside the spec.
@@ -205,42 +238,6 @@ impl DatabaseSpecReader<'_> {
             return self.remark(format!("{key} appears twice: the last one counts"), "keep one of them");
         }
         read.pins.push((key, image));
-    }
-
-    /// Adopts the version of the db nodes if all have the same, and reports those that differ: a pin
-    /// document has one version for the whole database.
-    fn versions(&mut self, read: &mut ImportedPins, nodes: &[(String, Option<String>)]) {
-        let mut all: Vec<&Option<String>> = nodes.iter().map(|(_, version)| version).collect();
-        all.dedup();
-        if let (None, [Some(one)]) = (&read.postgres, all.as_slice()) {
-            read.postgres = Some(one.clone());
-        }
-        for (name, version) in nodes {
-            if let Some(own) = version.as_ref().filter(|_| *version != read.postgres) {
-                let message =
-                    format!("{} sets its own postgres version {}: it is not imported", clean(name), clean(own));
-                self.remark(message, "pin its image instead: a pin document has one version for the whole database");
-            }
-        }
-    }
-
-    /// Imports a supporting service of the database. Its image applies to all services in the swarm with
-    /// this service id.
-    fn service(&mut self, read: &mut ImportedPins, service: &Map<String, Value>, at: usize) {
-        let Some(id) = self.named(service, "service_id", "services", at) else { return };
-        self.rest(service, &["service_id", "orchestrator_opts"], "services[].");
-        let opts = self.opts(service.get("orchestrator_opts"), "services[].orchestrator_opts");
-        let Some(image) = opts.and_then(|opts| opts.image) else { return };
-        let (group, world) = (self.group, self.world);
-        let mine = world.members(group).filter(|service| service.label(SERVICE_ID) == Some(&id));
-        let names: Vec<String> = mine.map(|service| service.name.clone()).collect();
-        if names.is_empty() {
-            let message = format!("the swarm has no service `{}` of {group}: its image is not imported", clean(&id));
-            self.remark(message, "pin it when it exists");
-        }
-        for name in names {
-            self.add(read, PinScope::Service(name), image.clone());
-        }
     }
 
     /// Reads an `orchestrator_opts` object; `null` counts as absent.
@@ -302,20 +299,6 @@ impl DatabaseSpecReader<'_> {
     fn rest(&mut self, all: &Map<String, Value>, taken: &[&str], path: &str) {
         let left = all.keys().filter(|key| !taken.contains(&key.as_str()));
         self.names.extend(left.map(|key| format!("{path}{}", clean(key).chars().take(40).collect::<String>())));
-    }
-
-    fn tell_names(&mut self) {
-        let names: Vec<&str> = self.names.iter().map(String::as_str).collect();
-        if names.is_empty() {
-            return;
-        }
-        let more = names.len().saturating_sub(NAMES);
-        let shown = names.iter().take(NAMES).copied().collect::<Vec<_>>().join(", ");
-        let more = if more == 0 { String::new() } else { format!(", and {more} more") };
-        self.remark(
-            format!("not imported, because pins only set images: {shown}{more}"),
-            "change it in the control plane",
-        );
     }
 }
 

@@ -20,46 +20,7 @@ pub(crate) fn edit_findings(
     named: &BTreeSet<PinScope>,
     world: &World,
 ) -> Vec<Finding> {
-    let mut found = shadowed(group, before, after, named, world);
-    found.extend(cleared(group, before, after, named, world));
-    found
-}
-
-/// Warns of pins that go without being named: an empty file, or one that is out of date, replaces all pins.
-fn cleared(
-    group: &GroupKey,
-    before: &PinDoc,
-    after: &PinDoc,
-    named: &BTreeSet<PinScope>,
-    world: &World,
-) -> Option<Finding> {
-    let mut gone: BTreeSet<_> =
-        before.pins.keys().filter(|key| !after.pins.contains_key(key) && !named.contains(key)).collect();
-    if gone.is_empty() {
-        return None;
-    }
-    for names in world.members(group).map(|service| names_of(group, service)) {
-        if names.iter().any(|name| after.pins.contains_key(name)) {
-            for name in &names {
-                gone.remove(name);
-            }
-        }
-    }
-    let noun = if gone.len() == 1 { "pin" } else { "pins" };
-    let message = format!("the plan clears {} {noun}: {}", gone.len(), listed(&gone));
-    let hint = "the new pins replace all that are in force: add to them what you want to keep";
-    (!gone.is_empty())
-        .then(|| Finding::new(Severity::Warning, Code::PinsCleared, group.to_string(), message).hint(hint))
-}
-
-/// Warns of edited pins that decide no image, because each of their services has a stronger pin.
-fn shadowed(
-    group: &GroupKey,
-    before: &PinDoc,
-    after: &PinDoc,
-    named: &BTreeSet<PinScope>,
-    world: &World,
-) -> Vec<Finding> {
+    // An edited pin decides no image if each of its services has a stronger pin.
     let mut deciding = BTreeSet::new();
     let mut stronger: BTreeMap<&PinScope, BTreeSet<&PinScope>> = BTreeMap::new();
     for service in world.members(group) {
@@ -85,7 +46,28 @@ fn shadowed(
     stronger.retain(|key, stronger| {
         is_edited(key) && !deciding.contains(key) && !stronger.iter().all(|key| is_edited(key))
     });
-    stronger.into_iter().map(finding).collect()
+    let mut found: Vec<_> = stronger.into_iter().map(finding).collect();
+
+    // Pins can go without being named: an empty file, or one that is out of date, replaces all of them.
+    let mut gone: BTreeSet<_> =
+        before.pins.keys().filter(|key| !after.pins.contains_key(key) && !named.contains(key)).collect();
+    if gone.is_empty() {
+        return found;
+    }
+    for names in world.members(group).map(|service| names_of(group, service)) {
+        if names.iter().any(|name| after.pins.contains_key(name)) {
+            for name in &names {
+                gone.remove(name);
+            }
+        }
+    }
+    let noun = if gone.len() == 1 { "pin" } else { "pins" };
+    let message = format!("the plan clears {} {noun}: {}", gone.len(), listed(&gone));
+    let hint = "the new pins replace all that are in force: add to them what you want to keep";
+    if !gone.is_empty() {
+        found.push(Finding::new(Severity::Warning, Code::PinsCleared, group.to_string(), message).hint(hint));
+    }
+    found
 }
 
 fn listed(keys: &BTreeSet<&PinScope>) -> String {

@@ -80,19 +80,18 @@ pub fn effective(
         None if before.effective(group, service).is_some() => ImageOrigin::FallBack,
         None => return plain(service.image(), ImageOrigin::Runs),
     };
-    match of_manifest(group, doc, service, world, facts.versions()) {
+    let found = match facts.versions() {
+        Fact::Known { value, .. } => of_manifest(group, doc, service, world, value),
+        Fact::Failed { why, .. } => Err(format!("the version manifest could not be loaded: {}", why.text())),
+        Fact::Unknown | Fact::Pending => return EffectiveImage { image: None, asking: true, ..plain("", origin) },
+    };
+    match found {
         Ok((image, version)) => EffectiveImage { version: Some(version), ..plain(&image, origin) },
-        Err(VersionLookupError::Asking) => EffectiveImage { image: None, asking: true, ..plain("", origin) },
-        Err(VersionLookupError::Not(why)) if origin == ImageOrigin::FallBack => {
+        Err(why) if origin == ImageOrigin::FallBack => {
             EffectiveImage { problem: Some(why), ..plain(service.image(), ImageOrigin::Runs) }
         }
-        Err(VersionLookupError::Not(why)) => EffectiveImage { image: None, problem: Some(why), ..plain("", origin) },
+        Err(why) => EffectiveImage { image: None, problem: Some(why), ..plain("", origin) },
     }
-}
-
-enum VersionLookupError {
-    Asking,
-    Not(String),
 }
 
 /// Returns the image that a service would get now if its pin followed the version manifest; `None` if that is not known.
@@ -103,7 +102,7 @@ pub(crate) fn image_of_manifest(
     world: &World,
     facts: &Facts,
 ) -> Option<String> {
-    of_manifest(group, doc, service, world, facts.versions()).ok().map(|(image, _)| image)
+    of_manifest(group, doc, service, world, facts.versions().known()?).ok().map(|(image, _)| image)
 }
 
 fn of_manifest(
@@ -111,28 +110,20 @@ fn of_manifest(
     doc: &PinDoc,
     service: &Service,
     world: &World,
-    versions: &Fact<std::sync::Arc<VersionManifest>>,
-) -> Result<(String, String), VersionLookupError> {
-    let running = ImageRef::parse(service.image()).ok();
-    let manifest = match versions {
-        Fact::Known { value, .. } => value,
-        Fact::Failed { why, .. } => {
-            return Err(VersionLookupError::Not(format!("the version manifest could not be loaded: {}", why.text())));
-        }
-        Fact::Unknown | Fact::Pending => return Err(VersionLookupError::Asking),
-    };
-    let not = |why: String| VersionLookupError::Not(why);
+    manifest: &VersionManifest,
+) -> Result<(String, String), String> {
     let entry: &VersionEntry = if is_postgres(service) {
-        let asked = asked(group, doc, service, world)
-            .ok_or_else(|| not("no version is set, and the running image does not name one: set `postgres_version` and `spock_version`".to_owned()))?;
-        manifest.postgres(&asked.postgres, &asked.spock).map_err(not)?
+        let asked = asked(group, doc, service, world).ok_or(
+            "no version is set, and the running image does not name one: set `postgres_version` and `spock_version`",
+        )?;
+        manifest.postgres(&asked.postgres, &asked.spock)?
     } else {
-        let running = running.ok_or_else(|| not("the running image is not a valid reference".to_owned()))?;
+        let running = ImageRef::parse(service.image()).map_err(|_| "the running image is not a valid reference")?;
         let component = manifest
             .component_of(&running)
-            .ok_or_else(|| not(format!("the version manifest has no images of {}", running.repository())))?;
+            .ok_or_else(|| format!("the version manifest has no images of {}", running.repository()))?;
         let tag = running.tag_or_latest();
-        manifest.component(component, if Version::parse(tag).is_some() { tag } else { "latest" }).map_err(not)?
+        manifest.component(component, if Version::parse(tag).is_some() { tag } else { "latest" })?
     };
     Ok((entry.image.clone(), format!("{} ({})", entry.label(), manifest.origin)))
 }

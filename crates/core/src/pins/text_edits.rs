@@ -38,7 +38,9 @@ pub fn set(text: &str, key: &PinScope, image: &str) -> String {
         return set_in_section(text, at, &value);
     }
     if *key == PinScope::Group {
-        return with_line(text, first_section(text), &format!("image = {value}"));
+        // A top-level key must stand before the first section.
+        let top = text.split_inclusive('\n').take_while(|line| !line.trim_start().starts_with('['));
+        return with_line(text, top.map(str::len).sum(), &format!("image = {value}"));
     }
     let section = key.written();
     let gap = if text.is_empty() || text.ends_with("\n\n") {
@@ -72,18 +74,6 @@ fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
 fn with_line(text: &str, at: usize, line: &str) -> String {
     let gap = if at == 0 || text[..at].ends_with('\n') { "" } else { "\n" };
     format!("{}{gap}{line}\n{}", &text[..at], &text[at..])
-}
-
-/// Returns the byte offset of the first section, before which a top-level key must stand.
-fn first_section(text: &str) -> usize {
-    let mut at = 0;
-    for line in text.split_inclusive('\n') {
-        if line.trim_start().starts_with('[') {
-            return at;
-        }
-        at += line.len();
-    }
-    text.len()
 }
 
 /// Returns the document without this pin: its line is removed, its section stays.

@@ -121,8 +121,11 @@ pub(crate) fn assess(
         error: if is_loud { view.error(state) } else { None },
         left: if running < desired && is_loud { view.left() } else { Vec::new() },
         waits: if matches!(state, HealthState::Held | HealthState::HeldLong) {
-            Some(view.describe_hold(desired))
-        } else if matches!(state, HealthState::Pending | HealthState::Updating) || (is_loud && view.pulls_long()) {
+            let new = view.new_tasks().count();
+            Some(if tasks.is_empty() { "held".to_owned() } else { format!("held, {new} of {desired} new") })
+        } else if matches!(state, HealthState::Pending | HealthState::Updating)
+            || (is_loud && tasks.iter().any(|task| view.is_long_pull(task)))
+        {
             view.waits(state, running)
         } else {
             None
@@ -249,14 +252,6 @@ impl<'a> HealthInput<'a> {
         self.service.is_held().then(|| since().unwrap_or(self.now))
     }
 
-    fn describe_hold(&self, desired: u64) -> String {
-        if self.tasks.is_empty() {
-            "held".to_owned()
-        } else {
-            format!("held, {} of {desired} new", self.new_tasks().count())
-        }
-    }
-
     /// Returns the state of a service that is finished or stopped as intended, or may be; `None` for all others.
     fn over(&self, running: u64, desired: u64) -> Option<HealthState> {
         match self.service.mode {
@@ -344,10 +339,6 @@ impl<'a> HealthInput<'a> {
     fn is_long_pull(&self, task: &Task) -> bool {
         let is_old = task.since.is_some_and(|since| self.now.since(since) >= STALLED);
         task.state == TaskState::Preparing && task.desired == TaskState::Running && is_old
-    }
-
-    fn pulls_long(&self) -> bool {
-        self.tasks.iter().any(|task| self.is_long_pull(task))
     }
 
     fn error(&self, state: HealthState) -> Option<TaskError> {

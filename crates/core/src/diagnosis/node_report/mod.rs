@@ -99,7 +99,9 @@ pub fn node_report_queries(world: &World, id: &NodeId) -> BTreeSet<FactQuery> {
         queries.extend(drain_queries(world, &[id.to_owned()].into()));
     }
     if let Some((node, tasks)) = world.nodes.get(id).zip(world.tasks_on_node(id, Time(i64::MIN))) {
-        queries.extend(departure_queries(world, node, tasks));
+        // The task histories tell which tasks left the node, and which ones an update replaced.
+        let services = left(world, node, tasks, None).into_iter().map(|task| &task.service);
+        queries.extend(services.filter(|id| !world.knows_history(id)).map(|id| FactQuery::Tasks(id.to_owned())));
     }
     queries
 }
@@ -182,11 +184,10 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
 
 /// Returns the tasks that the newest drain of a node moved away.
 fn drained_tasks<'a>(world: &'a World, node: &Node) -> impl Iterator<Item = &'a TaskForecast> {
-    let id = node.id.clone();
     let is_drain =
-        move |step: &&Step| step.target() == Target::Node(&id) && step.node_action() == Some(NodeAction::Drain);
+        |step: &&Step| step.target() == Target::Node(&node.id) && step.node_action() == Some(NodeAction::Drain);
     let mut records = world.history(&GroupKey::nodes()).newest_first().filter_map(|entry| entry.record.as_ref());
-    let drain = records.find_map(|record| record.plan.steps.iter().find(is_drain.clone()));
+    let drain = records.find_map(|record| record.plan.steps.iter().find(is_drain));
     drain.into_iter().flat_map(Step::forecast).filter(|task| task.has_to_move())
 }
 
@@ -278,12 +279,6 @@ fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
             || next.rest.as_ref().zip(task.rest.as_ref()).is_some_and(|(next, own)| next != own);
         differs && left.is_none_or(|left| next.created < Some(left))
     })
-}
-
-/// Returns the queries for the task histories that tell which tasks left a node, and which ones an update replaced.
-fn departure_queries(world: &World, node: &Node, tasks: &[Task]) -> BTreeSet<FactQuery> {
-    let services = left(world, node, tasks, None).into_iter().map(|task| &task.service);
-    services.filter(|id| !world.knows_history(id)).map(|id| FactQuery::Tasks(id.to_owned())).collect()
 }
 
 /// Returns those services of moved tasks that should have several tasks, and now run on one node alone, with its host name.

@@ -106,11 +106,8 @@ impl PlacementCondition {
             detail,
             short: None,
         };
-        let unknown = |detail: &str| NodeConditionCheck {
-            state: ConditionState::Unknown,
-            detail: detail.to_owned(),
-            short: None,
-        };
+        let unknown =
+            |detail: &str| NodeConditionCheck { state: ConditionState::Unknown, ..result(false, detail.into()) };
         match self {
             Self::Available => result(refusals.contains(&Refusal::Unavailable), node.standing().to_owned()),
             Self::Resource(kind, _) => {

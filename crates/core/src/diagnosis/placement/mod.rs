@@ -159,7 +159,9 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let (new, waiting): (Vec<&Task>, Vec<&Task>) = waiting_tasks(world, &service.id).partition(lacks_address);
     let input = PlacementInput { world, service, loads, waiting };
     let (waiting, has_no_node) = (&input.waiting, has_no_node(world, &service.id));
-    let unread = input.unread_services();
+    let needs_room = !service.needs.reserved.is_empty() || !service.needs.ports.is_empty();
+    let is_unread = |other: &&Service| other.running > Some(0) && world.tasks(&other.id).is_empty();
+    let unread = if needs_room { world.services.values().filter(is_unread).count() } else { 0 };
     let is_explained = new.is_empty() && waiting.iter().all(|task| task.error.is_empty());
     let is_certain = unread == 0 && service.needs.cluster_volumes.is_empty() && is_explained;
     let names = NodeNames::new(world.nodes.values());
@@ -169,7 +171,34 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let mut pending = PlacementInput::reasons(waiting, &judged);
     let mut remedies =
         if pending.is_empty() && !has_no_node { Vec::new() } else { remedies::find(&input, &judged, has_no_node) };
-    let mut notes = input.notes(&pending, &judged, unread);
+
+    let mut notes = Vec::new();
+    let volumes = &service.needs.cluster_volumes;
+    if !volumes.is_empty() {
+        let (noun, names) = (plural(volumes.len(), "cluster volume"), volumes.join(", "));
+        notes.push(format!("it mounts the {noun} {names}: which nodes can mount it is not known here"));
+    }
+    if unread > 0 {
+        let services = counted(unread, "service");
+        notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));
+    }
+    if pending.iter().any(|reason| reason.engine.is_empty()) {
+        notes.push("the engine has not given a reason yet".to_owned());
+    }
+    let by_volumes = |reason: &PendingReason| !volumes.is_empty() && reason.engine.contains("CSI volume");
+    if pending.iter().any(|reason| reason.is_contradicted() && !by_volumes(reason)) {
+        notes.push(
+            "the engine's reason differs from this table: the table may be older, or lack a condition that only the \
+                 engine knows"
+                .to_owned(),
+        );
+    }
+    if judged.iter().any(|judged| judged.verdict == NodeVerdict::NoTask) {
+        notes.push(
+            "a global service gets no task on a node that is not active, or that its constraints exclude".to_owned(),
+        );
+    }
+
     if !new.is_empty() {
         let computed = REASON.to_owned();
         pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed });
@@ -177,21 +206,17 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
         notes.insert(0, NOTE.to_owned());
         remedies.insert(0, remedy(world, service));
     }
-    let nodes = judged.into_iter().map(|judged| input.suitability(&judged, &conditions)).collect();
+    let mut nodes = Vec::new();
+    for judged in judged {
+        let checks: Vec<_> = conditions.iter().map(|condition| condition.check(&input, &judged)).collect();
+        let counted_by = checks.iter().position(|check| check.state == ConditionState::Refused);
+        let JudgedNode { node, name, verdict, .. } = judged;
+        nodes.push(NodeSuitability { id: node.id.clone(), name, verdict, checks, counted_by });
+    }
     PlacementDiagnosis { pending, has_no_node, conditions, nodes, notes, remedies }
 }
 
 impl PlacementInput<'_> {
-    /// Counts the services whose running tasks were not read yet, if they could matter.
-    fn unread_services(&self) -> usize {
-        let needs = &self.service.needs;
-        if needs.reserved.is_empty() && needs.ports.is_empty() {
-            return 0;
-        }
-        let is_unread = |other: &&Service| other.running > Some(0) && self.world.tasks(&other.id).is_empty();
-        self.world.services.values().filter(is_unread).count()
-    }
-
     fn judge<'n>(&self, node: &'n Node, name: String, is_certain: bool) -> JudgedNode<'n> {
         let is_here = |task: &Task| task.node.as_ref() == Some(&node.id);
         let lives = |task: &Task| {
@@ -247,48 +272,6 @@ impl PlacementInput<'_> {
         }
         reasons.sort_by_key(|reason| Reverse(reason.tasks));
         reasons
-    }
-
-    fn notes(&self, pending: &[PendingReason], judged: &[JudgedNode<'_>], unread: usize) -> Vec<String> {
-        let mut notes = Vec::new();
-        let volumes = &self.service.needs.cluster_volumes;
-        if !volumes.is_empty() {
-            let (noun, names) = (plural(volumes.len(), "cluster volume"), volumes.join(", "));
-            notes.push(format!("it mounts the {noun} {names}: which nodes can mount it is not known here"));
-        }
-        if unread > 0 {
-            let services = counted(unread, "service");
-            notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));
-        }
-        if pending.iter().any(|reason| reason.engine.is_empty()) {
-            notes.push("the engine has not given a reason yet".to_owned());
-        }
-        let by_volumes = |reason: &PendingReason| !volumes.is_empty() && reason.engine.contains("CSI volume");
-        if pending.iter().any(|reason| reason.is_contradicted() && !by_volumes(reason)) {
-            notes.push(
-                "the engine's reason differs from this table: the table may be older, or lack a condition that only the \
-                 engine knows"
-                    .to_owned(),
-            );
-        }
-        if judged.iter().any(|judged| judged.verdict == NodeVerdict::NoTask) {
-            notes.push(
-                "a global service gets no task on a node that is not active, or that its constraints exclude"
-                    .to_owned(),
-            );
-        }
-        notes
-    }
-
-    fn suitability(&self, judged: &JudgedNode<'_>, conditions: &[PlacementCondition]) -> NodeSuitability {
-        let checks: Vec<_> = conditions.iter().map(|condition| condition.check(self, judged)).collect();
-        NodeSuitability {
-            id: judged.node.id.clone(),
-            name: judged.name.clone(),
-            verdict: judged.verdict,
-            counted_by: checks.iter().position(|check| check.state == ConditionState::Refused),
-            checks,
-        }
     }
 }
 

@@ -66,7 +66,7 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
         }
         _ => false,
     };
-    let search = RemedySearch { input, refused: judged.iter().filter(could_help).collect() };
+    let search = RemedySearch { input, service: input.service, refused: judged.iter().filter(could_help).collect() };
     let mut found = Vec::new();
     found.extend(search.stop_first());
     found.extend(search.rollback());
@@ -87,15 +87,12 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
 
 struct RemedySearch<'a> {
     input: &'a PlacementInput<'a>,
+    service: &'a Service,
     /// The nodes that refuse a task which could run there, the nearest first.
     refused: Vec<&'a JudgedNode<'a>>,
 }
 
 impl<'a> RemedySearch<'a> {
-    fn service(&self) -> &'a Service {
-        self.input.service
-    }
-
     /// Iterates over the refused nodes, the nearest first.
     fn refused(&self) -> impl Iterator<Item = &'a JudgedNode<'a>> {
         self.refused.iter().copied()
@@ -108,17 +105,17 @@ impl<'a> RemedySearch<'a> {
 
     /// Returns whether a node has an old task that runs until a waiting one has started, as the order start-first has it.
     fn has_old_task(&self, judged: &JudgedNode<'_>) -> bool {
-        let mut tasks = self.input.world.tasks(&self.service().id).iter();
+        let mut tasks = self.input.world.tasks(&self.service.id).iter();
         tasks.any(|old| {
             let runs = old.state == TaskState::Running && old.desired == TaskState::Running;
-            let is_replaced = self.input.waiting.iter().any(|new| share_slot(self.service(), old, new));
+            let is_replaced = self.input.waiting.iter().any(|new| share_slot(self.service, old, new));
             runs && is_replaced && old.node.as_ref() == Some(&judged.node.id)
         })
     }
 
     /// Proposes the order stop-first if nothing but the service's own old task is in the way of the new one.
     fn stop_first(&self) -> Option<PlacementRemedy> {
-        let service = self.service();
+        let service = self.service;
         let fits = |judged: &&JudgedNode<'_>| {
             let refusal = self.input.loads.refusal(judged.node, service, &service.places, OwnTasks::Leave);
             refusal.is_none() && self.has_old_task(judged)
@@ -145,18 +142,18 @@ impl<'a> RemedySearch<'a> {
             let key = text.split_once("==").map(|(key, _)| key.trim().to_lowercase());
             matches!(key.as_deref(), Some("node.id" | "node.hostname"))
         };
-        !is_global(self.service()) && !self.service().constraints.iter().any(names_host)
+        !is_global(self.service) && !self.service.constraints.iter().any(names_host)
     }
 
     /// Returns whether a node would have the resources for a task, were it empty.
     fn is_large(&self, judged: &JudgedNode<'_>) -> bool {
-        let (needed, offered) = (&self.service().needs.reserved, judged.node.offer.resources.as_ref());
+        let (needed, offered) = (&self.service.needs.reserved, judged.node.offer.resources.as_ref());
         judged.shortages().all(|short| offered.is_some_and(|offered| offered.of(&short.kind) >= needed.of(&short.kind)))
     }
 
     /// Proposes a rollback if the platforms of the present image refuse nodes that those of the former one admit.
     fn rollback(&self) -> Option<PlacementRemedy> {
-        let service = self.service();
+        let service = self.service;
         self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
         let (world, facts) = (self.input.world, Facts::default());
         let TargetSearch::Found(target) = way_back(world, &facts, &GroupKey::of(service), service) else {
@@ -177,7 +174,7 @@ impl<'a> RemedySearch<'a> {
     /// Proposes the engine's own rollback if the last update changed the placement, and nothing refused some node before.
     /// A plan of pinnace does not restore constraints and reservations.
     fn last_update(&self) -> Option<PlacementRemedy> {
-        let service = self.service();
+        let service = self.service;
         let (rules, places) = (service.previous_placement.as_ref()?, service.previous.as_ref()?);
         let before = Service { constraints: rules.constraints.clone(), needs: rules.needs.clone(), ..service.clone() };
         let fits =
@@ -202,7 +199,7 @@ impl<'a> RemedySearch<'a> {
         platforms.sort();
         platforms.dedup();
         let names = names(nodes.into_iter())?;
-        let service = self.service();
+        let service = self.service;
         let group = GroupKey::of(service);
         let member = if group.kind == GroupKind::Service { String::new() } else { format!("{}=", member_of(service)) };
         Some(PlacementRemedy {
@@ -220,27 +217,23 @@ impl<'a> RemedySearch<'a> {
             let back = |names| format!("bring {names} back: nothing else refuses the task there");
             return names(nodes.into_iter()).map(|names| other(back(names), String::new())).into_iter().collect();
         }
-        let activate = |judged: &&JudgedNode<'_>| PlacementRemedy {
-            action: RemedyAction::ActivateNode(judged.node.id.clone()),
-            text: format!(
-                "activate {}: it is {}, and nothing else refuses the task there",
-                judged.name,
-                self.why(judged)
-            ),
-            command: format!("docker node update --availability active {}", node_argument(judged)),
-        };
-        ready.into_iter().map(activate).collect()
-    }
-
-    /// Describes why a node takes no tasks, as far as it is known: `drained 2h ago by ann: replace disk`.
-    fn why(&self, judged: &JudgedNode<'_>) -> String {
-        let condition = node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
-        let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
-        known.unwrap_or_else(|| judged.node.standing().to_owned())
+        let mut found = Vec::new();
+        for judged in ready {
+            let condition =
+                node_conditions(self.input.world, judged.node).into_iter().find(|one| one.since().is_some());
+            let known = condition.map(|condition| condition.describe(self.input.world.heard.unwrap_or_default()));
+            let why = known.unwrap_or_else(|| judged.node.standing().to_owned());
+            found.push(PlacementRemedy {
+                action: RemedyAction::ActivateNode(judged.node.id.clone()),
+                text: format!("activate {}: it is {why}, and nothing else refuses the task there", judged.name),
+                command: format!("docker node update --availability active {}", node_argument(judged)),
+            });
+        }
+        found
     }
 
     fn constraints(&self) -> Vec<PlacementRemedy> {
-        let service = self.service();
+        let service = self.service;
         let name = quoted(&service.name);
         let impossible = impossible(service, &self.input.world.nodes);
         let mut found: Vec<PlacementRemedy> = Vec::new();
@@ -310,7 +303,7 @@ impl<'a> RemedySearch<'a> {
         let command = if options.len() < short.len() {
             String::new()
         } else {
-            format!("docker service update {} {}", options.join(" "), quoted(&self.service().name))
+            format!("docker service update {} {}", options.join(" "), quoted(&self.service.name))
         };
         let (amounts, name, by) = (amounts.join(" and "), &judged.name, by.unwrap_or_default());
         let lower = "lower what the service reserves, which restarts its tasks";
@@ -326,10 +319,10 @@ impl<'a> RemedySearch<'a> {
 
     /// Proposes to free the ports that other services have, else to do without the service's own second use of them.
     fn ports(&self) -> Option<PlacementRemedy> {
-        let own = &self.service().id;
+        let own = &self.service.id;
         let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
         let users = |judged: &JudgedNode<'_>| -> Vec<(String, &ServiceId)> {
-            let ports = self.service().needs.ports.iter();
+            let ports = self.service.needs.ports.iter();
             let users = ports.flat_map(|port| self.input.loads.publishers(judged.node, port).map(move |id| (port, id)));
             users.map(|(port, id)| (port.to_string(), id)).collect()
         };
@@ -340,7 +333,7 @@ impl<'a> RemedySearch<'a> {
             });
             return Some(other(free.collect::<Vec<_>>().join("; "), String::new()));
         }
-        let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service()) == 0;
+        let is_leaving = |judged: &&JudgedNode<'_>| self.input.loads.tasks(judged.node, self.service) == 0;
         let judged = only().find(is_leaving).or_else(|| only().next())?;
         let (port, _) = users(judged).into_iter().find(|(_, id)| *id == own)?;
         let text = if is_leaving(&judged) {
@@ -357,7 +350,7 @@ impl<'a> RemedySearch<'a> {
 
     fn maximum(&self) -> Option<PlacementRemedy> {
         self.refused_only(|refusal| matches!(refusal, Refusal::MaxPerNode(_))).next()?;
-        let (service, most) = (self.service(), self.service().needs.max_per_node);
+        let (service, most) = (self.service, self.service.needs.max_per_node);
         let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
         let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
         Some(other(
@@ -392,7 +385,7 @@ impl<'a> RemedySearch<'a> {
         };
         let has_remedy = |judged: &JudgedNode<'_>| {
             let own = OwnTasks::Leave;
-            let fits = || self.input.loads.refusal(judged.node, self.service(), &self.service().places, own).is_none();
+            let fits = || self.input.loads.refusal(judged.node, self.service, &self.service.places, own).is_none();
             (has_one_kind(judged) && self.is_large(judged) >= self.is_large(nearest))
                 || (self.has_old_task(judged) && fits())
         };
@@ -413,7 +406,7 @@ impl<'a> RemedySearch<'a> {
                 let by =
                     self.input.loads.publishers(judged.node, port).find_map(|id| self.input.world.services.get(id));
                 match by {
-                    Some(by) if by.id == self.service().id && self.has_old_task(judged) => {
+                    Some(by) if by.id == self.service.id && self.has_old_task(judged) => {
                         format!("{refusal} by its own old task (start-first)")
                     }
                     Some(by) => format!("{refusal} by {}", by.name),

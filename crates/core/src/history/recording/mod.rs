@@ -83,13 +83,29 @@ impl Recorder {
     ) -> Vec<Recording> {
         let may_write = protection != WriteProtection::ReadOnly;
         let events = self.events(world, now, if is_at_keys { DELAYED } else { SECOND });
-        let events = (may_write && !events.is_empty()).then_some(Recording::Events(events));
-        let watched = self.watched(world, now).map(Recording::Watched);
+        let mut due = Vec::from_iter((may_write && !events.is_empty()).then_some(Recording::Events(events)));
+        let is_live = world.link == ConnectionState::Live;
+        let is_recent = self.watched.is_some_and(|at| now.since(at) < WATCHED);
+        if !is_recent && is_live && world.knows_events() && !world.engine.swarm.is_empty() {
+            self.watched = Some(now);
+            due.push(Recording::Watched(world.engine.swarm.clone()));
+        }
         let looked = *self.looked.get_or_insert(now);
-        let is_due = may_write && world.link == ConnectionState::Live && now.since(looked) >= MINUTE;
-        let deploys = if is_due { self.deploys(world, now) } else { Vec::new() };
-        let deploys = (!deploys.is_empty()).then_some(Recording::Deploys(deploys));
-        [events, watched, deploys].into_iter().flatten().collect()
+        if may_write && is_live && now.since(looked) >= MINUTE {
+            self.looked = Some(now);
+            let mut records = Vec::new();
+            for (group, _) in world.groups() {
+                let (mut found, _) = fresh(world, group, now, MINUTE, "");
+                found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.places.image));
+                if !found.is_empty() {
+                    self.images
+                        .extend(found.iter().map(|deploy| (deploy.service_id.clone(), deploy.places.image.clone())));
+                    records.push(record(&ChangeId::default(), group, world, &found));
+                }
+            }
+            due.extend((!records.is_empty()).then_some(Recording::Deploys(records)));
+        }
+        due
     }
 
     /// Returns whether news waits for the next check for events.
@@ -100,16 +116,6 @@ impl Recorder {
     /// Returns the queries for the records that say who edited services last, as of the last check for events.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         &self.queries
-    }
-
-    /// Returns the swarm's id if it is time to record that it is watched.
-    fn watched(&mut self, world: &World, now: Time) -> Option<String> {
-        let is_recent = self.watched.is_some_and(|at| now.since(at) < WATCHED);
-        if is_recent || world.link != ConnectionState::Live || !world.knows_events() || world.engine.swarm.is_empty() {
-            return None;
-        }
-        self.watched = Some(now);
-        Some(world.engine.swarm.clone())
     }
 
     /// Adds the new events to the world and returns them; none if the last check was within `interval`.
@@ -132,20 +138,6 @@ impl Recorder {
             world.apply(Observation::Events(events.clone()), now);
         }
         events
-    }
-
-    fn deploys(&mut self, world: &World, now: Time) -> Vec<ChangeRecord> {
-        self.looked = Some(now);
-        let mut records = Vec::new();
-        for (group, _) in world.groups() {
-            let (mut found, _) = fresh(world, group, now, MINUTE, "");
-            found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.places.image));
-            if !found.is_empty() {
-                self.images.extend(found.iter().map(|deploy| (deploy.service_id.clone(), deploy.places.image.clone())));
-                records.push(record(&ChangeId::default(), group, world, &found));
-            }
-        }
-        records
     }
 }
 

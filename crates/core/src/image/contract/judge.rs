@@ -40,8 +40,35 @@ pub struct PlatformImage<'a> {
 /// The image of each platform is checked. If only some platforms break a rule, the message names them.
 /// Rules about files are skipped for a platform whose files were not read: see [`Contract::wants_files`].
 pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[PlatformImage<'_>]) -> Vec<ContractViolation> {
-    let mut found = about_reference(contract, image);
-    found.extend(about_platforms(contract, sides));
+    let mut found = Vec::new();
+    let tag = image.tag.as_deref().or_else(|| image.digest.is_none().then_some("latest"));
+    if !contract.tags.is_empty() {
+        let hint = format!("push it under a tag like {}", either(&contract.tags));
+        match tag {
+            Some(tag) if contract.tags.iter().any(|glob| glob.matches(tag)) => {}
+            Some(tag) => {
+                found.push(breach("tag", format!("the tag `{tag}` does not match {}", either(&contract.tags)), hint));
+            }
+            None => found.push(breach("tag", "the reference has a digest, but no tag", hint)),
+        }
+    }
+    if contract.immutable
+        && image.digest.is_none()
+        && let Some(verdict) = tag.map(constancy).filter(|verdict| verdict.floats())
+    {
+        let message = format!("the tag `{}` may move: {}", tag.unwrap_or_default(), verdict.why());
+        let hint = "use a tag with a full version, a date or a commit, or add the digest";
+        found.push(breach("immutable", message, hint));
+    }
+
+    let listed = sides.iter().flat_map(|side| side.about.entries.iter());
+    let listed = listed.filter(|entry| entry.kind.is_empty()).filter_map(|entry| entry.platform.as_ref());
+    let made_for: Vec<&Platform> = listed.chain(sides.iter().filter_map(|side| side.about.platform.as_ref())).collect();
+    let all: Vec<String> = contract.platforms.iter().map(ToString::to_string).collect();
+    let missing = contract.platforms.iter().filter(|platform| !made_for.contains(platform));
+    let hint = format!("build it with `docker buildx build --platform {}`", all.join(","));
+    found.extend(missing.map(|platform| breach("platform", format!("it is not built for {platform}"), hint.clone())));
+
     // The platforms that break each rule, in the order of the sides.
     let mut broken: BTreeMap<ContractViolation, Vec<String>> = BTreeMap::new();
     for side in sides {
@@ -73,40 +100,6 @@ fn either(globs: &[Glob]) -> String {
     texts.join(" or ")
 }
 
-fn about_reference(contract: &Contract, image: &ImageRef) -> Vec<ContractViolation> {
-    let mut found = Vec::new();
-    let tag = image.tag.as_deref().or_else(|| image.digest.is_none().then_some("latest"));
-    if !contract.tags.is_empty() {
-        let hint = format!("push it under a tag like {}", either(&contract.tags));
-        match tag {
-            Some(tag) if contract.tags.iter().any(|glob| glob.matches(tag)) => {}
-            Some(tag) => {
-                found.push(breach("tag", format!("the tag `{tag}` does not match {}", either(&contract.tags)), hint));
-            }
-            None => found.push(breach("tag", "the reference has a digest, but no tag", hint)),
-        }
-    }
-    if contract.immutable
-        && image.digest.is_none()
-        && let Some(verdict) = tag.map(constancy).filter(|verdict| verdict.floats())
-    {
-        let message = format!("the tag `{}` may move: {}", tag.unwrap_or_default(), verdict.why());
-        let hint = "use a tag with a full version, a date or a commit, or add the digest";
-        found.push(breach("immutable", message, hint));
-    }
-    found
-}
-
-fn about_platforms(contract: &Contract, sides: &[PlatformImage<'_>]) -> Vec<ContractViolation> {
-    let listed = sides.iter().flat_map(|side| side.about.entries.iter());
-    let listed = listed.filter(|entry| entry.kind.is_empty()).filter_map(|entry| entry.platform.as_ref());
-    let made_for: Vec<&Platform> = listed.chain(sides.iter().filter_map(|side| side.about.platform.as_ref())).collect();
-    let all: Vec<String> = contract.platforms.iter().map(ToString::to_string).collect();
-    let missing = contract.platforms.iter().filter(|platform| !made_for.contains(platform));
-    let hint = format!("build it with `docker buildx build --platform {}`", all.join(","));
-    missing.map(|platform| breach("platform", format!("it is not built for {platform}"), hint.clone())).collect()
-}
-
 fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation> {
     let mut found = Vec::new();
     if let Some(most) = contract.most.filter(|most| about.size() > *most) {
@@ -128,38 +121,31 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
         }
         _ => {}
     }
-    found.extend(about_user(contract, about));
+    let user = about.config.user.as_str();
+    let root = matches!(user.split(':').next(), None | Some("" | "root" | "0"));
+    let shown = if user.is_empty() { "root" } else { user };
+    match &contract.user {
+        Some(UserRule::NotRoot) if root => found.push(breach("user", "it runs as root", "set `USER` to another user")),
+        Some(UserRule::Matches(glob)) if !glob.matches(shown) => {
+            let hint = format!("set `USER` to {}", glob.as_str());
+            found.push(breach("user", format!("it runs as `{shown}`, not as `{}`", glob.as_str()), hint));
+        }
+        _ => {}
+    }
     if !contract.bases.is_empty() {
         let hint = format!("build it on {}, with the annotation `{}`", either(&contract.bases), BASE_NAME);
         match named_base(about) {
             None => found.push(breach("base", "it does not name its base image", hint)),
             Some(name) if contract.bases.iter().any(|glob| glob.matches(name)) => {}
             Some(name) => {
-                found.push(breach(
-                    "base",
-                    format!("its base image `{name}` does not match {}", either(&contract.bases)),
-                    hint,
-                ));
+                let message = format!("its base image `{name}` does not match {}", either(&contract.bases));
+                found.push(breach("base", message, hint));
             }
         }
     }
     found.extend(about_notes("label", &contract.labels, &about.config.labels));
     found.extend(about_notes("annotation", &contract.annotations, &about.annotations));
     found
-}
-
-fn about_user(contract: &Contract, about: &ImageInfo) -> Option<ContractViolation> {
-    let user = about.config.user.as_str();
-    let root = matches!(user.split(':').next(), None | Some("" | "root" | "0"));
-    let shown = if user.is_empty() { "root" } else { user };
-    match contract.user.as_ref()? {
-        UserRule::NotRoot if root => Some(breach("user", "it runs as root", "set `USER` to another user")),
-        UserRule::Matches(glob) if !glob.matches(shown) => {
-            let hint = format!("set `USER` to {}", glob.as_str());
-            Some(breach("user", format!("it runs as `{shown}`, not as `{}`", glob.as_str()), hint))
-        }
-        _ => None,
-    }
 }
 
 fn about_notes(

@@ -61,7 +61,8 @@ impl InspectionInput<'_> {
     ///
     /// Files are only counted, in the last section. Callers list them with [`listed`] and [`file()`].
     pub fn sections(&self, now: Time, offset: i32) -> Vec<Section> {
-        let mut all = vec![section("image", self.what(now, offset)), section(self.judged_by(), self.judged())];
+        let contract = self.contract.map(|contract| format!("contract {}", contract.name)).unwrap_or_default();
+        let mut all = vec![section("image", self.what(now, offset)), section(contract, self.judged())];
         if let Ok(about) = self.image_info() {
             all.push(section("platforms", self.sizes(about)));
         }
@@ -150,10 +151,6 @@ impl InspectionInput<'_> {
                 ]
             }
         }
-    }
-
-    fn judged_by(&self) -> String {
-        self.contract.map(|contract| format!("contract {}", contract.name)).unwrap_or_default()
     }
 
     fn judged(&self) -> Vec<LabelledLine> {

@@ -22,6 +22,7 @@ impl InspectionInput<'_> {
             };
             v1::InspectContractResult { name: contract.name.clone(), kept, violations }
         });
+        let known_files = self.files.get(&about.manifest).and_then(ImageFilesState::known);
         Ok(v1::ImageInspectOutput {
             image: self.image.text.clone(),
             digest: named.digest.clone(),
@@ -38,12 +39,7 @@ impl InspectionInput<'_> {
                 .signed()
                 .map(|signed| v1::InspectSignature { signer: signed.clone().ok(), why: signed.err() }),
             contract,
-            files: self
-                .files
-                .get(&about.manifest)
-                .filter(|_| files)
-                .and_then(ImageFilesState::known)
-                .map(<[_]>::to_vec),
+            files: if files { known_files.map(<[_]>::to_vec) } else { None },
         })
     }
 }

@@ -96,11 +96,8 @@ impl ReleaseLines {
 
 /// Returns whether another tag of an image's repository names a version that changes the data.
 pub(crate) fn changes_data(image: &ImageRef, tag: &str) -> bool {
-    let Some((product, step)) =
-        Product::of_image(image).and_then(|product| Some((product, product.data_step.as_ref()?)))
-    else {
-        return false;
-    };
+    let Some(product) = Product::of_image(image) else { return false };
+    let Some(step) = &product.data_step else { return false };
     let series = |image: &ImageRef| product.named_version(image, None).map(|version| step.series(&version));
     series(image) != series(&ImageRef { tag: Some(tag.to_owned()), ..image.clone() })
 }

@@ -12,9 +12,9 @@ use crate::history::{deploy_origin, known};
 use crate::image::registry::{Fact, FactQuery, Facts};
 use crate::image::{Digest, ImageRef, RefError};
 use crate::plan::check::is_answered;
+use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, Service};
 use crate::time::Time;
 
 /// A service that has the image, or had it.
@@ -131,12 +131,45 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
     let mut result = SearchResult::default();
     for (group, ids) in world.groups() {
         for service in ids.iter().filter_map(|id| world.services.get(id)) {
-            result.wants.extend(history_queries(world, group, service));
-            result.add_present(subject, (group, service), world, facts);
+            let queries = crate::history::queries(world, group, service, &Facts::default());
+            result.wants.extend(queries.into_iter().filter(|want| !matches!(want, FactQuery::Tags(_))));
+            let decide = |image: &str, is_earlier: bool, result: &mut SearchResult| {
+                match match_image(subject, image, facts) {
+                    ImageMatch::Yes(detail) => return Some(detail),
+                    ImageMatch::No => {}
+                    ImageMatch::Needs(wants) => result.wants.extend(wants),
+                    ImageMatch::Unknown(reason) => result.undecided.push(UndecidedImage {
+                        reason,
+                        is_earlier,
+                        group: group.clone(),
+                        service: service.name.clone(),
+                        image: image.to_owned(),
+                    }),
+                }
+                None
+            };
+            let image = service.image();
+            if let Some(detail) = decide(image, false, &mut result) {
+                let is_up = world.health(&service.id).is_some_and(|health| health.running > 0);
+                let origin = deploy_origin(world, group, service);
+                result.found.push(ImageUse {
+                    group: group.clone(),
+                    service: service.name.clone(),
+                    image: image.to_owned(),
+                    state: if is_up { ImageUseState::Running } else { ImageUseState::NotRunning },
+                    nodes: if is_up { world.hosts(service) } else { Vec::new() },
+                    since: origin.since,
+                    is_least: origin.is_least,
+                    by: origin.by,
+                    change: origin.change,
+                    newer: newer_build(image, facts, &mut result.wants),
+                    detail,
+                });
+            }
             result.similar.extend(similar_repository(subject, service.image()));
             for earlier in known(world, group, service, now).iter().filter(|one| !one.is_now) {
                 let image = &earlier.places.image;
-                let Some(detail) = result.decide(subject, (group, service), image, true, facts) else { continue };
+                let Some(detail) = decide(image, true, &mut result) else { continue };
                 result.found.push(ImageUse {
                     group: group.clone(),
                     service: service.name.clone(),
@@ -161,72 +194,12 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
     result
 }
 
-impl SearchResult {
-    /// Adds the image that a service has now.
-    fn add_present(
-        &mut self,
-        subject: &SearchSubject,
-        (group, service): (&GroupKey, &Service),
-        world: &World,
-        facts: &Facts,
-    ) {
-        let image = service.image();
-        let Some(detail) = self.decide(subject, (group, service), image, false, facts) else { return };
-        let is_up = world.health(&service.id).is_some_and(|health| health.running > 0);
-        let origin = deploy_origin(world, group, service);
-        self.found.push(ImageUse {
-            group: group.clone(),
-            service: service.name.clone(),
-            image: image.to_owned(),
-            state: if is_up { ImageUseState::Running } else { ImageUseState::NotRunning },
-            nodes: if is_up { world.hosts(service) } else { Vec::new() },
-            since: origin.since,
-            is_least: origin.is_least,
-            by: origin.by,
-            change: origin.change,
-            newer: newer_build(image, facts, &mut self.wants),
-            detail,
-        });
-    }
-
-    /// Compares an image of a service; returns the detail of a match.
-    fn decide(
-        &mut self,
-        subject: &SearchSubject,
-        (group, service): (&GroupKey, &Service),
-        image: &str,
-        is_earlier: bool,
-        facts: &Facts,
-    ) -> Option<String> {
-        match match_image(subject, image, facts) {
-            ImageMatch::Yes(detail) => return Some(detail),
-            ImageMatch::No => {}
-            ImageMatch::Needs(wants) => self.wants.extend(wants),
-            ImageMatch::Unknown(reason) => self.undecided.push(UndecidedImage {
-                reason,
-                is_earlier,
-                group: group.clone(),
-                service: service.name.clone(),
-                image: image.to_owned(),
-            }),
-        }
-        None
-    }
-}
-
 /// Returns the repository of an image if its last part is that of the searched one, and it is another repository.
 fn similar_repository(subject: &SearchSubject, image: &str) -> Option<String> {
     let SearchSubject::Image(wanted) = subject else { return None };
     let image = ImageRef::parse(image).ok()?;
     let last = |image: &ImageRef| image.path.rsplit('/').next().map(str::to_owned);
     (!wanted.same_repository(&image) && last(wanted) == last(&image)).then(|| image.repository().to_owned())
-}
-
-/// Returns the queries about what a service had earlier, and about who changed it.
-fn history_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
-    let mut wants = crate::history::queries(world, group, service, &Facts::default());
-    wants.retain(|want| !matches!(want, FactQuery::Tags(_)));
-    wants
 }
 
 /// Compares an image with what its tag names now.

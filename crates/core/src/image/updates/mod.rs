@@ -166,13 +166,8 @@ impl Outdated {
                 } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
                     self.notes.push(format!("{tag} was built before what runs"));
                 } else {
-                    self.offers.push(Offer {
-                        level,
-                        tag: tag.clone(),
-                        image: text,
-                        built,
-                        changes_data: changes_data(image, tag),
-                    });
+                    let changes_data = changes_data(image, tag);
+                    self.offers.push(Offer { level, tag: tag.clone(), image: text, built, changes_data });
                     break;
                 }
             }
@@ -189,16 +184,12 @@ impl Outdated {
 
     /// Returns all that is to be said beside the offers.
     pub fn remarks(&self) -> Vec<String> {
-        let risky =
-            self.offers.iter().find(|offer| offer.changes_data).map(|offer| format!("{} changes the data", offer.tag));
-        let base = (self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned());
-        self.unknown
-            .iter()
-            .map(|why| format!("unknown: {why}"))
-            .chain(risky)
-            .chain(base)
-            .chain(self.notes.iter().cloned())
-            .collect()
+        let mut all: Vec<_> = self.unknown.iter().map(|why| format!("unknown: {why}")).collect();
+        let risky = self.offers.iter().find(|offer| offer.changes_data);
+        all.extend(risky.map(|offer| format!("{} changes the data", offer.tag)));
+        all.extend((self.base_is_old == Some(true)).then(|| "its base image is outdated".to_owned()));
+        all.extend_from_slice(&self.notes);
+        all
     }
 
     pub fn offer(&self, level: Level) -> Option<&Offer> {

@@ -83,13 +83,8 @@ pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, f
 }
 
 /// Creates the fix for the pins in force like [`of_pins`], for some services of the group.
-pub fn of_scope(
-    (group, scope): (&GroupKey, &Scope),
-    doc: &PinDoc,
-    world: &World,
-    facts: &Facts,
-) -> Option<PermanentFix> {
-    FixInput::in_force((group, scope), doc, world, facts).fix()
+pub fn of_scope(of: (&GroupKey, &Scope), doc: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
+    FixInput::in_force(of, doc, world, facts).fix()
 }
 
 /// Returns the services that a pin or a rollback has given an image, each with that image and its digest, if known.
@@ -209,16 +204,16 @@ impl<'a> FixInput<'a> {
             _ if kept.is_empty() => RenderedFix::default(),
             FixFormat::PgedgeApi => pgedge::fragment(self, &kept),
             FixFormat::StackFile => stack_file(&kept),
-            FixFormat::Docker => command(&kept),
+            FixFormat::Docker => {
+                let lines = kept.iter().map(|one| update(&one.image.text, &one.service.name));
+                let holds = kept.iter().map(|one| clean(&one.service.name)).collect();
+                (lines.collect::<Vec<_>>().join("\n"), holds, Vec::new())
+            }
         };
         notes.extend(more);
         let mut fix = PermanentFix { form, holds, text, notes };
-        self.add_parts(&mut fix);
-        (!fix.text.is_empty()).then_some(fix)
-    }
 
-    /// Names the parts besides the image that rollbacks restored. Their values are not known, so the operator has to edit them.
-    fn add_parts(&self, fix: &mut PermanentFix) {
+        // The values of the other parts that rollbacks restored are not known, so the operator has to edit them.
         let source = match fix.form {
             FixFormat::PgedgeApi => "the database's spec",
             FixFormat::StackFile => "the stack file",
@@ -238,6 +233,7 @@ impl<'a> FixInput<'a> {
                 fix.holds.push(name);
             }
         }
+        (!fix.text.is_empty()).then_some(fix)
     }
 
     /// Returns the image that the fix sets for a service.
@@ -301,12 +297,6 @@ fn scalar(text: &str) -> String {
         && !text.ends_with(':')
         && !WORDS.contains(&text.to_lowercase().as_str());
     if plain { text } else { serde_json::Value::from(text).to_string() }
-}
-
-fn command(kept: &[ExportedService<'_>]) -> RenderedFix {
-    let lines: Vec<_> = kept.iter().map(|one| update(&one.image.text, &one.service.name)).collect();
-    let holds = kept.iter().map(|one| clean(&one.service.name)).collect();
-    (lines.join("\n"), holds, Vec::new())
 }
 
 /// Returns the `docker` command that sets the image of a service.

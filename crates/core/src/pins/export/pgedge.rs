@@ -72,7 +72,31 @@ struct DatabaseNodeImage<'a> {
 /// Formats the part of the spec; an empty text if it would set nothing.
 pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> RenderedFix {
     let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
-    let members = members(source, kept, &mut notes);
+    let mut found: BTreeMap<String, Vec<&ExportedService<'_>>> = BTreeMap::new();
+    for one in kept.iter().filter(|one| is_postgres(one.service)) {
+        found.entry(member_of(one.service)).or_default().push(one);
+    }
+    let mut members = Vec::new();
+    for (name, of_node) in found {
+        let Some(first) = of_node.first() else { continue };
+        let image = &first.image.text;
+        // An instance that is not part of the fix keeps its current image.
+        let is_alike = |service: &Service| {
+            let kept = of_node.iter().find(|one| one.service.id == service.id);
+            kept.map_or(service.image(), |one| one.image.text.as_str()) == image
+        };
+        if !instances(source).all(|service| member_of(service) != name || is_alike(service)) {
+            let name = clean(&name);
+            notes.push(format!(
+                "{name} left out: its instances should run different images, and pgEdge has one per db node"
+            ));
+            continue;
+        }
+        let tag = first.image.tag.as_deref().and_then(PgEdgeTag::parse);
+        let versions = tag.map(|tag| (tag.postgres.to_string(), tag.spock.major().to_string()));
+        members.push(DatabaseNodeImage { name, image, by_manifest: first.by_manifest, versions });
+    }
+
     let shared = shared(source, &members);
     (spec.postgres_version, spec.spock_version) = versions(source, &members);
     if let Some(image) = shared {
@@ -100,7 +124,21 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
             spec.nodes.push(DatabaseNode { name: clean(&member.name), postgres_version, orchestrator_opts });
         }
     }
-    support(kept, &mut spec, &mut holds, &mut notes);
+    for one in kept.iter().filter(|one| !is_postgres(one.service)) {
+        let Some(id) = one.service.label(SERVICE_ID).filter(|id| !id.is_empty()) else {
+            notes.push(format!("{} left out: it has no label {SERVICE_ID}", clean(&one.service.name)));
+            continue;
+        };
+        if let Some(known) = spec.services.iter().find(|known| known.service_id == id) {
+            if known.orchestrator_opts.swarm.image != one.image.text {
+                let name = clean(&one.service.name);
+                notes.push(format!("{name} left out: pgEdge has one image for all of {}", clean(id)));
+            }
+            continue;
+        }
+        spec.services.push(SupportingService { service_id: clean(id), orchestrator_opts: opts(&one.image.text) });
+        holds.push(clean(id));
+    }
     if !spec.nodes.iter().all(|node| node.orchestrator_opts.is_none()) {
         notes.push(
             "a db node's orchestrator_opts replace all of the database's: repeat the database's other options there"
@@ -115,18 +153,12 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         && spec.nodes.is_empty()
         && spec.services.is_empty()
         && spec.postgres_version.is_none();
-    notes.extend(how_to_apply(source));
-    let text = if empty { String::new() } else { serde_json::to_string_pretty(&spec).unwrap_or_default() };
-    (text, holds, notes)
-}
 
-/// Returns the steps by which the part gets into the database's spec without harm. The API has no partial update, and deletes
-/// what a request leaves out.
-fn how_to_apply(source: &FixInput<'_>) -> Vec<String> {
+    // The API has no partial update, and deletes what a request leaves out.
     let path = format!("/v1/databases/{}", clean(&source.group.name));
     let nodes: BTreeSet<String> = instances(source).map(member_of).collect();
     let nodes = clean(&Vec::from_iter(nodes).join(", "));
-    let mut steps = vec![
+    notes.extend([
         "do not post this part alone: the API replaces the whole spec, and deletes each db node and service that is left out"
             .to_owned(),
         "it needs control plane 0.10.0-rc.1 or later (`GET /v1/version`): 0.9.0 accepts the image and ignores it".to_owned(),
@@ -134,47 +166,16 @@ fn how_to_apply(source: &FixInput<'_>) -> Vec<String> {
             "get the current `spec` (`GET {path}`), merge these fields into it, matching nodes by `name` and services by \
              `service_id`, and post all of it (`POST {path}`), with every db node (seen here: {nodes}) and its `tenant_id`, if any"
         ),
-    ];
+    ]);
     if source.world.members(source.group).any(|service| !is_postgres(service)) {
-        steps.push(
+        notes.push(
             "the spec that you get lacks the secrets in its services' `config`: add them again before you post"
                 .to_owned(),
         );
     }
-    steps
-}
 
-/// Returns the db nodes whose instances all get the same image; adds a note for each other one.
-fn members<'a>(
-    source: &FixInput<'_>,
-    kept: &'a [ExportedService<'_>],
-    notes: &mut Vec<String>,
-) -> Vec<DatabaseNodeImage<'a>> {
-    let mut found: BTreeMap<String, Vec<&ExportedService<'_>>> = BTreeMap::new();
-    for one in kept.iter().filter(|one| is_postgres(one.service)) {
-        found.entry(member_of(one.service)).or_default().push(one);
-    }
-    let mut members = Vec::new();
-    for (name, of_node) in found {
-        let Some(first) = of_node.first() else { continue };
-        let image = &first.image.text;
-        // An instance that is not part of the fix keeps its current image.
-        let is_alike = |service: &Service| {
-            let kept = of_node.iter().find(|one| one.service.id == service.id);
-            kept.map_or(service.image(), |one| one.image.text.as_str()) == image
-        };
-        if !instances(source).all(|service| member_of(service) != name || is_alike(service)) {
-            let name = clean(&name);
-            notes.push(format!(
-                "{name} left out: its instances should run different images, and pgEdge has one per db node"
-            ));
-            continue;
-        }
-        let tag = first.image.tag.as_deref().and_then(PgEdgeTag::parse);
-        let versions = tag.map(|tag| (tag.postgres.to_string(), tag.spock.major().to_string()));
-        members.push(DatabaseNodeImage { name, image, by_manifest: first.by_manifest, versions });
-    }
-    members
+    let text = if empty { String::new() } else { serde_json::to_string_pretty(&spec).unwrap_or_default() };
+    (text, holds, notes)
 }
 
 /// Returns the image to set at the database: that of the database's own pin, else the one that all its db nodes share.
@@ -215,23 +216,4 @@ fn versions(source: &FixInput<'_>, members: &[DatabaseNodeImage<'_>]) -> (Option
         source.doc.postgres_version.clone().or_else(|| one(|(postgres, _)| postgres)),
         source.doc.spock_version.as_ref().and_then(major).or_else(|| one(|(_, spock)| spock)),
     )
-}
-
-/// Adds the supporting services of the database, by their ids in the spec.
-fn support(kept: &[ExportedService<'_>], spec: &mut DatabaseSpec, holds: &mut Vec<String>, notes: &mut Vec<String>) {
-    for one in kept.iter().filter(|one| !is_postgres(one.service)) {
-        let Some(id) = one.service.label(SERVICE_ID).filter(|id| !id.is_empty()) else {
-            notes.push(format!("{} left out: it has no label {SERVICE_ID}", clean(&one.service.name)));
-            continue;
-        };
-        if let Some(known) = spec.services.iter().find(|known| known.service_id == id) {
-            if known.orchestrator_opts.swarm.image != one.image.text {
-                let name = clean(&one.service.name);
-                notes.push(format!("{name} left out: pgEdge has one image for all of {}", clean(id)));
-            }
-            continue;
-        }
-        spec.services.push(SupportingService { service_id: clean(id), orchestrator_opts: opts(&one.image.text) });
-        holds.push(clean(id));
-    }
 }

@@ -93,7 +93,68 @@ impl World {
     /// Applies an observation made at `now`, and returns the groups it affects.
     pub fn apply(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
         let knew_manager = self.nodes.contains_key(&self.engine.node);
-        let mut groups = self.take_in(seen, now);
+        if seen.renews_picture() {
+            self.heard = Some(now);
+        }
+        let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
+        let mut groups = BTreeSet::new();
+        // The services to assess anew. With an empty list, those that are due by time still are.
+        let mut touched = None;
+        match seen {
+            Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
+            Observation::Link(link) => self.link = link,
+            Observation::Calls(health) => self.calls = health,
+            Observation::Engine(engine) => self.engine = engine,
+            Observation::RefusedSwarm(id) => drop(self.refused_swarms.insert(id)),
+            Observation::Refreshed => self.histories.edit_each(|_| true, GroupHistory::forget_missing),
+            Observation::Events(fresh) => add_events(self.events.get_or_insert_default(), fresh),
+            Observation::Unwatched(times) => self.unwatched = times,
+            Observation::Network { id, name } => drop(self.networks.insert(id, name)),
+            seen @ Observation::Nodes(_) if self.knows(&seen) => {}
+            Observation::Nodes(nodes) => {
+                self.note_node_edits(&nodes, now);
+                self.nodes = nodes_by_id(nodes);
+                touched = Some(self.services.keys().cloned().collect());
+            }
+            Observation::Unreadable(list, count) => drop(self.unreadable.insert(list, count)),
+            Observation::Services(services) => {
+                let ids = services.iter().map(|service| service.id.clone()).collect();
+                touched = Some(self.put_all(services, &mut groups, now));
+                self.keep_only(&ids, &mut groups, now);
+            }
+            Observation::SomeServices(services) => touched = Some(self.put_all(services, &mut groups, now)),
+            Observation::ServiceIds(ids) => {
+                self.keep_only(&ids, &mut groups, now);
+                touched = Some(Vec::new());
+            }
+            Observation::GoneServices(ids) => groups = self.drop_removed(&ids, now),
+            Observation::Running { of, mut tasks } => {
+                self.correct_times(&mut tasks);
+                self.memory.remember(&tasks, now);
+                touched = Some(self.apply_running(of.as_deref(), tasks));
+            }
+            Observation::Tasks { service, tasks } => {
+                touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)))
+            }
+            Observation::OnNode { node, mut tasks } => {
+                self.correct_times(&mut tasks);
+                self.on_node = Some((node, tasks, now));
+            }
+            Observation::Slots(_)
+            | Observation::UnreadableJournal(_)
+            | Observation::ChangeSlot(_)
+            | Observation::Silent(_)
+            | Observation::Overdue(_)
+            | Observation::Record { .. }
+            | Observation::UnreadableRecord { .. }
+            | Observation::Sightings { .. } => groups = self.apply_journal(seen, now),
+        }
+        if let Some(touched) = touched {
+            groups.append(&mut self.judge_all(&touched, now));
+            if has_specs {
+                self.note_databases(&touched, &groups);
+            }
+        }
         // The first answers arrive in any order, so the slots may have been read before their dates could be trusted.
         if !knew_manager && self.is_at_leader() {
             let slots = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.slot);
@@ -103,74 +164,6 @@ impl World {
             }
         }
         groups
-    }
-
-    fn take_in(&mut self, seen: Observation, now: Time) -> BTreeSet<GroupKey> {
-        if seen.renews_picture() {
-            self.heard = Some(now);
-        }
-        let mut groups = BTreeSet::new();
-        let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
-        let touched = match seen {
-            Observation::Database(group, report) => self.take_report(group, report),
-            Observation::Link(_) | Observation::Calls(_) | Observation::Engine(_) | Observation::RefusedSwarm(_) => {
-                self.apply_connection(seen);
-                return BTreeSet::new();
-            }
-            Observation::Refreshed => {
-                self.histories.edit_each(|_| true, GroupHistory::forget_missing);
-                return BTreeSet::new();
-            }
-            Observation::Events(fresh) => return self.add_events(fresh),
-            Observation::Unwatched(times) => return self.set_unwatched(times),
-            Observation::Network { id, name } => return self.name_network(id, name),
-            seen @ Observation::Nodes(_) if self.knows(&seen) => return BTreeSet::new(),
-            Observation::Nodes(nodes) => {
-                self.note_node_edits(&nodes, now);
-                self.nodes = nodes_by_id(nodes);
-                self.services.keys().cloned().collect()
-            }
-            Observation::Unreadable(list, count) => return self.note_unreadable(list, count),
-            Observation::Services(services) => self.apply_all(services, &mut groups, now),
-            Observation::SomeServices(services) => self.put_all(services, &mut groups, now),
-            Observation::ServiceIds(ids) => {
-                self.keep_only(&ids, &mut groups, now);
-                Vec::new()
-            }
-            Observation::GoneServices(ids) => return self.drop_removed(&ids, now),
-            Observation::Running { of, mut tasks } => {
-                self.correct_times(&mut tasks);
-                self.memory.remember(&tasks, now);
-                self.apply_running(of.as_deref(), tasks)
-            }
-            Observation::Tasks { service, tasks } => self.apply_history(service, tasks, now).into_iter().collect(),
-            Observation::OnNode { node, tasks } => return self.take_node_tasks(node, tasks, now),
-            Observation::Slots(_)
-            | Observation::UnreadableJournal(_)
-            | Observation::ChangeSlot(_)
-            | Observation::Silent(_)
-            | Observation::Overdue(_)
-            | Observation::Record { .. }
-            | Observation::UnreadableRecord { .. }
-            | Observation::Sightings { .. } => {
-                return self.apply_journal(seen, now);
-            }
-        };
-        groups.append(&mut self.judge_all(&touched, now));
-        if has_specs {
-            self.note_databases(&touched, &groups);
-        }
-        groups
-    }
-
-    fn apply_connection(&mut self, seen: Observation) {
-        match seen {
-            Observation::Link(link) => self.link = link,
-            Observation::Calls(health) => self.calls = health,
-            Observation::Engine(engine) => self.engine = engine,
-            Observation::RefusedSwarm(id) => drop(self.refused_swarms.insert(id)),
-            _ => {}
-        }
     }
 
     /// Our clock is corrected by that of the manager that answers, but it is the leader that dates heartbeats.
@@ -376,12 +369,6 @@ impl World {
             .unwrap_or(HealthState::Unknown)
     }
 
-    /// Stores the name of a network; it affects no group.
-    fn name_network(&mut self, id: String, name: Option<String>) -> BTreeSet<GroupKey> {
-        self.networks.insert(id, name);
-        BTreeSet::new()
-    }
-
     /// Returns the name of a network, by its id; `None` until it was read, and an inner `None` if the network is gone.
     pub fn network_name(&self, id: &str) -> Option<Option<&str>> {
         self.networks.get(id).map(Option::as_deref)
@@ -400,18 +387,6 @@ impl World {
     /// Returns the times at which nobody watched the cluster from this machine, the oldest first: events may be missing.
     pub fn unwatched(&self) -> &[UnwatchedTime] {
         &self.unwatched
-    }
-
-    /// Replaces the times without a watcher; they change the state of no group.
-    fn set_unwatched(&mut self, times: Vec<UnwatchedTime>) -> BTreeSet<GroupKey> {
-        self.unwatched = times;
-        BTreeSet::new()
-    }
-
-    /// Adds events; they change the state of no group.
-    fn add_events(&mut self, fresh: Vec<ExternalEvent>) -> BTreeSet<GroupKey> {
-        add_events(self.events.get_or_insert_default(), fresh);
-        BTreeSet::new()
     }
 
     /// Returns the steps of the newest change with a known record whose services no longer exist; empty for a group without
@@ -474,12 +449,6 @@ impl World {
         self.journal_fault.as_ref().filter(|_| !self.slots_read)
     }
 
-    /// Stores the number of entries of a list that could not be understood; it affects no group.
-    fn note_unreadable(&mut self, list: ApiList, count: usize) -> BTreeSet<GroupKey> {
-        self.unreadable.insert(list, count);
-        BTreeSet::new()
-    }
-
     /// Describes the entries of the engine's lists that could not be understood, and are therefore missing here.
     pub fn unreadable(&self) -> impl Iterator<Item = String> {
         self.unreadable.iter().filter(|(_, count)| **count > 0).map(|(list, count)| list.describe(*count))
@@ -497,13 +466,6 @@ impl World {
     /// Returns what the known tasks take of each node.
     pub fn loads(&self) -> NodeLoads<'_> {
         NodeLoads::new(self.services.values().map(|service| (service, self.tasks(&service.id))))
-    }
-
-    /// Replaces the tasks of the node that was read last; they change the state of no group.
-    fn take_node_tasks(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) -> BTreeSet<GroupKey> {
-        self.correct_times(&mut tasks);
-        self.on_node = Some((node, tasks, now));
-        BTreeSet::new()
     }
 
     /// Returns whether the running tasks of all services have been read.

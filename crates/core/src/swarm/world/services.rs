@@ -11,19 +11,6 @@ use crate::swarm::{GroupKey, Health, HealthState, SETTLED, Service, Task, TaskSt
 use crate::time::Time;
 
 impl World {
-    /// Applies the list of all services. Returns those that changed, and adds the groups that a service left.
-    pub(super) fn apply_all(
-        &mut self,
-        services: Vec<Service>,
-        left: &mut BTreeSet<GroupKey>,
-        now: Time,
-    ) -> Vec<ServiceId> {
-        let ids = services.iter().map(|service| service.id.clone()).collect();
-        let touched = self.put_all(services, left, now);
-        self.keep_only(&ids, left, now);
-        touched
-    }
-
     /// Drops the services that a list of all does not have, and adds their groups.
     pub(super) fn keep_only(&mut self, ids: &BTreeSet<ServiceId>, left: &mut BTreeSet<GroupKey>, now: Time) {
         self.services_read = true;
@@ -257,7 +244,8 @@ impl World {
             return None;
         }
         // It was told to stop when its successor was made.
-        successor().map(|created| after(created, service))
+        let grace = service.stop_grace + Duration::from_secs(5);
+        successor().map(|told| Time(told.0.saturating_add(i64::try_from(grace.as_millis()).unwrap_or(i64::MAX))))
     }
 }
 
@@ -272,12 +260,6 @@ fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
         }
     }
     times
-}
-
-/// Returns the time at which a task has stopped that was told to at `told`.
-fn after(told: Time, service: &Service) -> Time {
-    let grace = service.stop_grace + Duration::from_secs(5);
-    Time(told.0.saturating_add(i64::try_from(grace.as_millis()).unwrap_or(i64::MAX)))
 }
 
 #[cfg(test)]

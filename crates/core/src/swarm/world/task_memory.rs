@@ -60,7 +60,11 @@ impl TaskMemory {
     pub(super) fn remember(&mut self, tasks: &[Task], now: Time) {
         for task in tasks {
             self.remember_node(task, now);
-            self.remember_newest(task);
+            if task.is_on_its_node()
+                && let Some((node, created)) = task.node.as_ref().zip(task.created)
+            {
+                update(&mut self.newest, node, |newest| *newest = created.max(*newest));
+            }
             self.remember_run(task, now);
             self.remember_start(task);
         }
@@ -98,13 +102,6 @@ impl TaskMemory {
                 update(nodes, node, |last: &mut Time| *last = (*last).max(at));
             });
         }
-    }
-
-    fn remember_newest(&mut self, task: &Task) {
-        let Some((node, created)) = task.node.as_ref().zip(task.created).filter(|_| task.is_on_its_node()) else {
-            return;
-        };
-        update(&mut self.newest, node, |newest| *newest = created.max(*newest));
     }
 
     fn remember_run(&mut self, task: &Task, now: Time) {

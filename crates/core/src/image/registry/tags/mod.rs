@@ -131,7 +131,18 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
         rows.push((place, source.candidate(text, name, None, &repository)));
     }
     rows.sort_by(|(a, _), (b, _)| a.cmp(b));
-    gathered(rows.into_iter().map(|(_, row)| row))
+
+    // The tags of one image become one candidate, at the position of the best tag.
+    let mut found: Vec<TagCandidate> = Vec::new();
+    let mut known: BTreeMap<String, usize> = BTreeMap::new();
+    for (_, row) in rows {
+        let at = row.by_digest().map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
+        match found.get_mut(at) {
+            Some(first) => join(first, row),
+            None => found.push(row),
+        }
+    }
+    found
 }
 
 impl CandidateInput<'_> {
@@ -194,20 +205,6 @@ impl CandidateInput<'_> {
 fn is_attachment(tag: &str) -> bool {
     let hex = tag.strip_prefix("sha256-").and_then(|rest| rest.get(..64));
     hex.is_some_and(|hex| hex.bytes().all(|b| b.is_ascii_hexdigit()))
-}
-
-/// Merges the tags of one image into one candidate, at the position of the best tag.
-fn gathered(rows: impl Iterator<Item = TagCandidate>) -> Vec<TagCandidate> {
-    let mut found: Vec<TagCandidate> = Vec::new();
-    let mut known: BTreeMap<String, usize> = BTreeMap::new();
-    for row in rows {
-        let at = row.by_digest().map_or(found.len(), |key| *known.entry(key).or_insert(found.len()));
-        match found.get_mut(at) {
-            Some(first) => join(first, row),
-            None => found.push(row),
-        }
-    }
-    found
 }
 
 fn join(first: &mut TagCandidate, other: TagCandidate) {
