@@ -101,7 +101,8 @@ pub struct PinArgs {
 
 impl PinArgs {
     pub fn is_some(&self) -> bool {
-        self.edit.is_some() || self.drift.is_some() || self.update.is_some()
+        let PinEditArgs { pin, unpin, pins } = &self.edit;
+        !pin.is_empty() || !unpin.is_empty() || pins.is_some() || self.drift.is_some() || self.update.is_some()
     }
 }
 
@@ -130,7 +131,7 @@ pub struct SurveyArgs {
 }
 
 /// Options that become part of a plan.
-#[derive(Clone, Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Plan")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of the command line")]
 pub struct PlanArgs {
@@ -215,13 +216,6 @@ impl RollbackArgs {
     }
 }
 
-impl PinEditArgs {
-    /// Returns whether an edit was given.
-    pub fn is_some(&self) -> bool {
-        !self.pin.is_empty() || !self.unpin.is_empty() || self.pins.is_some()
-    }
-}
-
 fn hold_time(text: &str) -> Result<u64, String> {
     Some(parse_seconds(text)?).filter(|seconds| *seconds <= 86_400).ok_or_else(|| "that is more than a day".to_owned())
 }
@@ -230,19 +224,6 @@ impl PlanArgs {
     pub fn care(&self) -> CareOptions {
         let pull_first = (self.pull_first || self.no_pull_first).then_some(self.pull_first);
         CareOptions { pull_first, canary: self.canary, canary_for: self.canary_for, probe: self.probe.clone() }
-    }
-
-    /// Returns whether an option was given.
-    pub fn is_some(&self) -> bool {
-        self.send_credentials
-            || !self.care().is_default()
-            || self.keep_credentials
-            || self.start_first
-            || self.stop_first
-            || !self.order.is_empty()
-            || !self.allow.is_empty()
-            || self.via.is_some()
-            || self.spec.is_some()
     }
 }
 

@@ -75,8 +75,15 @@ fn command(args: &[OsString]) -> Result<Command, Failure> {
         [help, name, rest @ ..] if help == "help" && name == "pinnace" => command.arg("help").args(rest),
         rest => command.args(rest),
     };
-    if let Some(folder) = certificate_folder(&docker)? {
-        command.env("DOCKER_CERT_PATH", folder);
+    let named = [(&docker.tlscacert, "ca.pem"), (&docker.tlscert, "cert.pem"), (&docker.tlskey, "key.pem")];
+    let files: Vec<(&Path, &str)> = named.iter().filter_map(|(path, name)| Some((path.as_deref()?, *name))).collect();
+    if let Some(folder) = files.first().and_then(|(path, _)| path.parent()) {
+        // The variable can name no single files.
+        if files.iter().any(|(path, name)| **path != folder.join(name)) {
+            let hint = "make a context of them with `docker context create`, and use that";
+            return Err(usage("the certificates must be ca.pem, cert.pem and key.pem of one folder", hint));
+        }
+        command.env("DOCKER_CERT_PATH", Path::new(".").join(folder));
     }
     if let Some(context) = &docker.context {
         command.env("DOCKER_CONTEXT", context);
@@ -90,16 +97,4 @@ fn command(args: &[OsString]) -> Result<Command, Failure> {
         command.envs(flag.map(|is_on| (variable, if is_on { "1" } else { "" })));
     }
     Ok(command)
-}
-
-/// Returns the folder of the certificates that the flags name: the variable can name no single files.
-fn certificate_folder(docker: &DockerArgs) -> Result<Option<PathBuf>, Failure> {
-    let named = [(&docker.tlscacert, "ca.pem"), (&docker.tlscert, "cert.pem"), (&docker.tlskey, "key.pem")];
-    let files: Vec<(&Path, &str)> = named.iter().filter_map(|(path, name)| Some((path.as_deref()?, *name))).collect();
-    let Some(folder) = files.first().and_then(|(path, _)| path.parent()) else { return Ok(None) };
-    if files.iter().all(|(path, name)| **path == folder.join(name)) {
-        return Ok(Some(Path::new(".").join(folder)));
-    }
-    let hint = "make a context of them with `docker context create`, and use that";
-    Err(usage("the certificates must be ca.pem, cert.pem and key.pem of one folder", hint))
 }

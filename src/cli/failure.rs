@@ -78,3 +78,8 @@ impl From<StartRefusal> for Failure {
 pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
     Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
 }
+
+/// Creates a failure with exit code 1.
+pub fn trouble(message: impl Into<String>, hint: impl Into<String>) -> Failure {
+    Failure { exit: Exit::Trouble, ..usage(message, hint) }
+}

@@ -23,20 +23,21 @@ use crate::out::standard_output;
 use crate::program_log::ProgramLog;
 use connect::config_files::settings;
 use connect::session::{CliContext, offset};
-use failure::usage;
 pub use failure::{Exit, Failure};
+use failure::{trouble, usage};
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use args::{Args, JournalVerb, Verb};
+use args::{Args, ConfigVerb, JournalVerb, Verb};
 use change::{apply, check, node, plan, resume, scale};
 pub use connect::clusters::TestContext;
 use connect::console_clusters;
 use images::{image_search, inspect};
 use live::{logs, show_pins, status, why};
 use past::{events, history, journal, record};
-use pinnace_core::plan::RedeployImage;
+use pinnace_core::plan::{Goal, RedeployImage, RollbackChoice, RollbackOptions};
+use pinnace_core::swarm::world::World;
 use tools::{completion, config, demo, replay, sim};
 
 /// Parses the command line and runs a verb or the console.
@@ -95,10 +96,13 @@ pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestCon
 
 /// Runs a verb and prints its failure.
 async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>) -> Exit {
-    tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name(args.verb.as_ref()));
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
     let cli = CliContext { common: args.common, out, given, choice: None };
-    let done = match args.verb.unwrap_or(Verb::Console(args.console)) {
+    let chosen = args.verb.unwrap_or(Verb::Console(args.console));
+    // The log has the name of the verb, and none of its arguments.
+    let name: String = format!("{chosen:?}").chars().take_while(|one| one.is_alphanumeric()).collect();
+    tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
+    let done = match chosen {
         _ if is_misplaced => Err(usage("`--record` is for the console", "use it as `pinnace --record FILE`")),
         one if cli.common.names_several() && several_clusters::reads_each(&one) => {
             Box::pin(several_clusters::run(&cli, &one)).await
@@ -117,12 +121,6 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
 /// Returns the exit code of a verb, which is no success without its output. Its other codes say more about the swarm, and stay.
 fn with_output(exit: Exit, out: &Out) -> Exit {
     if exit == Exit::Done && out.has_failed() { Exit::OutputLost } else { exit }
-}
-
-/// Returns the name of a verb, without its arguments.
-fn name(verb: Option<&Verb>) -> String {
-    let all = verb.map_or_else(|| "Console".to_owned(), |verb| format!("{verb:?}"));
-    all.split(|one: char| !one.is_alphanumeric()).next().unwrap_or_default().to_lowercase()
 }
 
 async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
@@ -155,11 +153,16 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
         Verb::Rollback { target, to, choice, args } => {
-            Box::pin(apply::rollback(cli, &target, to.as_deref(), choice.options(), &args)).await
+            let goal = |world: &World, group, scope| {
+                let to = to.map(|to| RollbackChoice::read(&to, world.history(&group)));
+                Goal::Back { group, scope, to }
+            };
+            Box::pin(apply::towards(cli, &target, &args, choice.options(), goal)).await
         }
         Verb::Redeploy { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
-            Box::pin(apply::redeploy(cli, &target, by, &args)).await
+            let goal = |_: &World, group, scope| Goal::Redeploy { group, scope, by };
+            Box::pin(apply::towards(cli, &target, &args, RollbackOptions::default(), goal)).await
         }
         Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,
         Verb::Scale(args) => Box::pin(scale::run(cli, &args)).await,
@@ -171,7 +174,9 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             record::run(cli, group.as_deref(), ack_cluster.as_deref(), json).await
         }
         Verb::Inspect(asked) => Box::pin(inspect::run(cli, &asked)).await,
-        Verb::Config { verb, json } => config::run(cli, verb, json),
+        Verb::Config { verb: ConfigVerb::Init, json } => config::init(cli, json),
+        Verb::Config { verb: ConfigVerb::Check, json } => config::check(cli, json),
+        Verb::Config { verb: ConfigVerb::Path, json } => config::path(cli, json),
         Verb::Keys { keymap, json } => config::keys(cli, keymap.as_deref(), json),
         Verb::Completions { shell } => completion::print_script(&cli.out, shell),
         Verb::Man => completion::print_manual(&cli.out),

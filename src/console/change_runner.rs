@@ -14,51 +14,43 @@ use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, Ru
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 
-/// A change to run, with the ids under which its events are sent.
-pub(super) struct ChangeRunner {
-    pub cluster: ClusterId,
-    pub task: Arc<ClusterTask>,
-    pub change: ChangeId,
-    pub inbox: MsgSender,
-}
-
-impl ChangeRunner {
-    /// Applies the change or takes it over, and sends its start, its events and its end.
-    pub(super) async fn carry_out(
-        self,
-        admitted: Admitted,
-        options: ExecuteOptions,
-        orders: mpsc::UnboundedReceiver<SentCommand>,
-    ) {
-        let Self { cluster, task, change, inbox } = self;
-        let (remote, plan) = (task.watch.cluster.clone(), admitted.plan().id.clone());
-        let refuse = |Problem { why, hint }| {
-            inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint });
+/// Applies a change or takes it over, and sends its start, its events and its end.
+pub(super) async fn carry_out(
+    cluster: ClusterId,
+    task: Arc<ClusterTask>,
+    change: ChangeId,
+    admitted: Admitted,
+    options: ExecuteOptions,
+    orders: mpsc::UnboundedReceiver<SentCommand>,
+    inbox: MsgSender,
+) {
+    let (remote, plan) = (task.watch.cluster.clone(), admitted.plan().id.clone());
+    let refuse = |Problem { why, hint }| {
+        inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint });
+    };
+    let start =
+        match ExecutionStart::prepare(&remote, admitted, change.clone(), |slot| task.watch.is_silent(slot)).await {
+            Ok(start) => start,
+            Err(refusal) => return refuse(explained(refusal)),
         };
-        let start =
-            match ExecutionStart::prepare(&remote, admitted, change.clone(), |slot| task.watch.is_silent(slot)).await {
-                Ok(start) => start,
-                Err(refusal) => return refuse(explained(refusal)),
-            };
-        let (send, mut events) = mpsc::unbounded_channel();
-        let running = tokio::spawn(execute(remote, start, options, ChangeChannels { orders, events: send }));
-        let mut begun = false;
-        while let Some(event) = events.recv().await {
-            if !std::mem::replace(&mut begun, true) {
-                inbox.send(Msg::ChangeStarted { cluster, plan: plan.clone(), change: change.clone() });
-            }
-            inbox.send(Msg::ChangeEvent { cluster, change: change.clone(), event });
+    let (send, mut events) = mpsc::unbounded_channel();
+    let running = tokio::spawn(execute(remote, start, options, ChangeChannels { orders, events: send }));
+    let mut begun = false;
+    while let Some(event) = events.recv().await {
+        if !std::mem::replace(&mut begun, true) {
+            inbox.send(Msg::ChangeStarted { cluster, plan: plan.clone(), change: change.clone() });
         }
-        let text = match running.await {
-            Ok(Err(refusal)) => return refuse(Problem::new(refusal.to_string(), refusal.hint())),
-            Ok(Ok(RunOutcome::Ended(state))) => state.label().to_owned(),
-            Ok(Ok(RunOutcome::Detached)) => "detached: you can resume it from any manager node".to_owned(),
-            Ok(Ok(RunOutcome::Lost(why))) => format!("another owner has it now: {why}"),
-            Ok(Ok(RunOutcome::Unfinished(why))) => format!("unfinished: {why}"),
-            Err(error) => format!("stopped by an internal error of pinnace: {error}"),
-        };
-        inbox.send(Msg::ChangeEnded { cluster, change, text });
+        inbox.send(Msg::ChangeEvent { cluster, change: change.clone(), event });
     }
+    let text = match running.await {
+        Ok(Err(refusal)) => return refuse(Problem::new(refusal.to_string(), refusal.hint())),
+        Ok(Ok(RunOutcome::Ended(state))) => state.label().to_owned(),
+        Ok(Ok(RunOutcome::Detached)) => "detached: you can resume it from any manager node".to_owned(),
+        Ok(Ok(RunOutcome::Lost(why))) => format!("another owner has it now: {why}"),
+        Ok(Ok(RunOutcome::Unfinished(why))) => format!("unfinished: {why}"),
+        Err(error) => format!("stopped by an internal error of pinnace: {error}"),
+    };
+    inbox.send(Msg::ChangeEnded { cluster, change, text });
 }
 
 fn explained(refusal: TakeoverRefusal) -> Problem {

@@ -9,20 +9,17 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use super::change_runner::ChangeRunner;
+use super::change_runner::carry_out;
 use super::cluster_task::{ClusterTask, ConsoleCluster};
 use super::messages::{MsgSender, notice};
 use super::screen_values::ScreenValues;
-use pinnace_core::change::admission::Admitted;
-use pinnace_core::change::{ExecutionPolicy, OperatorCommand, SentCommand};
+use pinnace_core::change::{OperatorCommand, SentCommand};
 use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::{ImageFilesState, ImageInfo};
-use pinnace_core::plan::ImageStep;
+use pinnace_core::image::registry::ImageFilesState;
 use pinnace_core::plan::finding::Severity;
 use pinnace_core::settings::Settings;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::id::{ChangeId, ServiceId};
-use pinnace_core::time::Time;
+use pinnace_core::swarm::id::ChangeId;
 use pinnace_engine::docker::Docker;
 use pinnace_engine::execute::{ExecuteOptions, change_id};
 use pinnace_engine::logs::{LogRequest, last_lines, read_logs};
@@ -89,6 +86,7 @@ impl EffectRunner {
 
     /// Performs one effect; returns at once.
     pub fn run(&mut self, effect: Effect) {
+        let inbox = self.inbox.clone();
         match effect {
             Effect::Poll { cluster, in_view, node, at_keys } => self.on(cluster, |task| {
                 task.watch.attend(|attention| {
@@ -102,25 +100,89 @@ impl EffectRunner {
             Effect::WatchRegistries { cluster, hosts } => self.on(cluster, |task| task.watch.ping(hosts)),
             Effect::SendQueries { cluster, wants } => self.on(cluster, |task| task.watch.ask(wants)),
             Effect::Record { cluster, recording } => self.on(cluster, |task| task.watch.record(recording)),
-            Effect::FollowLogs { cluster, log, services, since } => self.follow_logs(cluster, log, services, since),
-            Effect::ReadTaskLog { cluster, task } => self.read_task_log(cluster, task),
-            Effect::ReadValues { cluster, step } => self.read_values(cluster, step),
-            Effect::StopLogs => self.stop_logs(),
-            Effect::ReadFiles { cluster, image, abouts } => self.read_files(cluster, image, abouts),
-            Effect::StopFiles => self.stop_files(),
-            Effect::LoadDraft { cluster, group } => self.load_draft(cluster, group),
+            Effect::FollowLogs { cluster, log, services, since } => {
+                stop(&mut self.logs);
+                let Some(docker) = self.docker(cluster) else { return };
+                self.logs = Some(self.handle.spawn(async move {
+                    let request = LogRequest { services, since, tail: None, follow: true };
+                    let report = |news| {
+                        inbox.send(Msg::Log { log, news });
+                    };
+                    let why = read_logs(&docker, &request, report).await.err().map(|fault| fault.to_string());
+                    inbox.send(Msg::LogEnded { log, why });
+                }));
+            }
+            Effect::ReadTaskLog { cluster, task } => {
+                let Some(docker) = self.docker(cluster) else { return };
+                self.handle.spawn(async move {
+                    let lines = last_lines(&docker, &task, LAST_LINES).await.map_err(|fault| {
+                        if fault.is_not_found() {
+                            "the swarm no longer has this task".to_owned()
+                        } else {
+                            fault.to_string()
+                        }
+                    });
+                    inbox.send(Msg::TaskLog { task, lines });
+                });
+            }
+            Effect::ReadValues { cluster, step } => {
+                stop(&mut self.reading_values);
+                let Some(docker) = self.docker(cluster) else { return };
+                let values = self.values.clone();
+                self.reading_values = Some(self.handle.spawn(async move {
+                    let result = values.read(&docker, &step).await;
+                    inbox.send(Msg::ValuesRead { service: step.service, result });
+                }));
+            }
+            Effect::StopLogs => stop(&mut self.logs),
+            Effect::ReadFiles { cluster, image, abouts } => {
+                stop(&mut self.files);
+                let Some(task) = self.clusters.get(&cluster) else { return };
+                let remote = task.watch.cluster.clone();
+                self.files = Some(self.handle.spawn(async move {
+                    let Ok(reference) = ImageRef::parse(&image) else { return };
+                    for about in abouts {
+                        let tell = |files: ImageFilesState| {
+                            let (image, manifest) = (image.clone(), about.manifest.clone());
+                            inbox.send(Msg::Files { cluster, image, manifest, files });
+                        };
+                        let files =
+                            remote.files(&reference, &about, |reading| tell(ImageFilesState::Reading(reading))).await;
+                        tell(files);
+                    }
+                }));
+            }
+            Effect::StopFiles => stop(&mut self.files),
+            Effect::LoadDraft { cluster, group } => {
+                let drafts = self.drafts(cluster);
+                self.handle.spawn(async move {
+                    let kept = match drafts {
+                        Some(drafts) => drafts.load(&group).await.unwrap_or_default(),
+                        None => None,
+                    };
+                    let (text, at) = kept.map_or((None, None), |(text, at)| (Some(text), at));
+                    inbox.send(Msg::Draft { cluster, group, text, at });
+                });
+            }
             Effect::SaveDraft { cluster, group, text } => self.keep_draft(cluster, group, Some(text)),
             Effect::DropDraft { cluster, group } => self.keep_draft(cluster, group, None),
             Effect::SavePlan { name, text } => self.save_plan(&name, text),
             Effect::SaveLog { name, text } => self.save_log(&name, text),
-            Effect::Execute { cluster, admitted, mode } => self.execute(cluster, admitted, mode),
+            Effect::Execute { cluster, admitted, mode } => {
+                let Some(task) = self.clusters.get(&cluster).cloned() else { return };
+                let process = task.watch.cluster.docker.process();
+                let options = ExecuteOptions::new(process, &self.settings, mode);
+                let (change, (orders, given)) = (change_id(process, &admitted), mpsc::unbounded_channel());
+                let task = self.handle.spawn(carry_out(cluster, task, change.clone(), admitted, options, given, inbox));
+                self.changes.insert(change, RunningChange { orders, task });
+            }
             Effect::OperatorCommand { change, order, .. } => {
                 if let Some(at_work) = self.changes.get(&change) {
                     let _ = at_work.orders.send(order.into());
                 }
             }
             Effect::Login { cluster, host, user, password } => {
-                let (Some(task), inbox) = (self.clusters.get(&cluster), self.inbox.clone()) else { return };
+                let Some(task) = self.clusters.get(&cluster) else { return };
                 let remote = task.watch.cluster.clone();
                 self.handle.spawn(async move {
                     remote.login(&host, user.clone(), password).await;
@@ -168,88 +230,8 @@ impl EffectRunner {
         }
     }
 
-    fn execute(&mut self, cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy) {
-        let Some(task) = self.clusters.get(&cluster).cloned() else { return };
-        let process = task.watch.cluster.docker.process();
-        let options = ExecuteOptions::new(process, &self.settings, mode);
-        let (change, (orders, given)) = (change_id(process, &admitted), mpsc::unbounded_channel());
-        let runner = ChangeRunner { cluster, task, change: change.clone(), inbox: self.inbox.clone() };
-        let task = self.handle.spawn(runner.carry_out(admitted, options, given));
-        self.changes.insert(change, RunningChange { orders, task });
-    }
-
-    /// Returns the engine of a cluster.
     fn docker(&self, cluster: ClusterId) -> Option<Docker> {
         Some(self.clusters.get(&cluster)?.watch.cluster.docker.clone())
-    }
-
-    /// Follows the logs of services, in place of those that were followed before.
-    fn follow_logs(&mut self, cluster: ClusterId, log: u64, services: Vec<ServiceId>, since: Option<Time>) {
-        self.stop_logs();
-        let Some(docker) = self.docker(cluster) else { return };
-        let inbox = self.inbox.clone();
-        self.logs = Some(self.handle.spawn(async move {
-            let request = LogRequest { services, since, tail: None, follow: true };
-            let report = |news| {
-                inbox.send(Msg::Log { log, news });
-            };
-            let why = read_logs(&docker, &request, report).await.err().map(|fault| fault.to_string());
-            inbox.send(Msg::LogEnded { log, why });
-        }));
-    }
-
-    /// Reads the last lines of a task.
-    fn read_task_log(&self, cluster: ClusterId, task: String) {
-        let (Some(docker), inbox) = (self.docker(cluster), self.inbox.clone()) else { return };
-        self.handle.spawn(async move {
-            let lines = last_lines(&docker, &task, LAST_LINES).await.map_err(|fault| {
-                if fault.is_not_found() { "the swarm no longer has this task".to_owned() } else { fault.to_string() }
-            });
-            inbox.send(Msg::TaskLog { task, lines });
-        });
-    }
-
-    /// Reads the values of the parts of a step, in place of those that are being read.
-    fn read_values(&mut self, cluster: ClusterId, step: Box<ImageStep>) {
-        if let Some(earlier) = self.reading_values.take() {
-            earlier.abort();
-        }
-        let Some(docker) = self.docker(cluster) else { return };
-        let (values, inbox) = (self.values.clone(), self.inbox.clone());
-        self.reading_values = Some(self.handle.spawn(async move {
-            let result = values.read(&docker, &step).await;
-            inbox.send(Msg::ValuesRead { service: step.service, result });
-        }));
-    }
-
-    /// Ends the reading of logs.
-    fn stop_logs(&mut self) {
-        if let Some(logs) = self.logs.take() {
-            logs.abort();
-        }
-    }
-
-    fn read_files(&mut self, cluster: ClusterId, image: String, abouts: Vec<Arc<ImageInfo>>) {
-        self.stop_files();
-        let Some(task) = self.clusters.get(&cluster) else { return };
-        let (remote, inbox) = (task.watch.cluster.clone(), self.inbox.clone());
-        self.files = Some(self.handle.spawn(async move {
-            let Ok(reference) = ImageRef::parse(&image) else { return };
-            for about in abouts {
-                let tell = |files: ImageFilesState| {
-                    let (image, manifest) = (image.clone(), about.manifest.clone());
-                    inbox.send(Msg::Files { cluster, image, manifest, files });
-                };
-                let files = remote.files(&reference, &about, |reading| tell(ImageFilesState::Reading(reading))).await;
-                tell(files);
-            }
-        }));
-    }
-
-    fn stop_files(&mut self) {
-        if let Some(files) = self.files.take() {
-            files.abort();
-        }
     }
 
     fn drafts(&self, cluster: ClusterId) -> Option<PinDraftStore> {
@@ -258,22 +240,16 @@ impl EffectRunner {
         Some(PinDraftStore::new(self.state.as_ref()?, &task.name, task.watch.cluster.docker.is_read_only()))
     }
 
-    fn load_draft(&self, cluster: ClusterId, group: GroupKey) {
-        let (drafts, inbox) = (self.drafts(cluster), self.inbox.clone());
-        self.handle.spawn(async move {
-            let kept = match drafts {
-                Some(drafts) => drafts.load(&group).await.unwrap_or_default(),
-                None => None,
-            };
-            let (text, at) = kept.map_or((None, None), |(text, at)| (Some(text), at));
-            inbox.send(Msg::Draft { cluster, group, text, at });
-        });
-    }
-
     fn keep_draft(&self, cluster: ClusterId, group: GroupKey, text: Option<String>) {
         if let Some(drafts) = self.drafts(cluster) {
             let _ = self.keeping.send(DraftOrder { drafts, group, text });
         }
+    }
+}
+
+fn stop(task: &mut Option<JoinHandle<()>>) {
+    if let Some(task) = task.take() {
+        task.abort();
     }
 }
 

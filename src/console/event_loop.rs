@@ -41,13 +41,10 @@ pub fn run(
     let mut first = Some(ArrivedMsg { at: ticked, msg: Msg::Tick });
     loop {
         let wait = frames.wait(console.is_ready()).min(until_tick(pace(state), now()));
-        let mut next = match first.take() {
-            Some(first) => Some(first),
-            None => match messages.recv_timeout(wait) {
-                Ok(message) => Some(message),
-                Err(RecvTimeoutError::Timeout) => None,
-                Err(RecvTimeoutError::Disconnected) => return Ok(()),
-            },
+        let mut next = match first.take().map_or_else(|| messages.recv_timeout(wait), Ok) {
+            Ok(message) => Some(message),
+            Err(RecvTimeoutError::Timeout) => None,
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
         };
         if next.is_none() && is_due(pace(state), ticked, now()) {
             ticked = now();
@@ -69,7 +66,7 @@ pub fn run(
             };
         }
         // What follows from news is worked out once for all that come until the next frame.
-        if frames.is_due(true) && follow(state, console, &mut carry_out)?.is_break() {
+        if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());
         }
         if frames.is_due(console.is_ready()) {
@@ -78,7 +75,7 @@ pub fn run(
             if size != state.model.size {
                 let resize = ArrivedMsg { at: now(), msg: Msg::Resize(size) };
                 if take_in(state, resize, console, &mut carry_out)?.is_break()
-                    || follow(state, console, &mut carry_out)?.is_break()
+                    || perform(update::follow_up(state), state, console, &mut carry_out)?.is_break()
                 {
                     return Ok(());
                 }
@@ -107,18 +104,7 @@ fn take_in(
     if matches!(message.msg, Msg::Continued) {
         console.take_back()?;
     }
-    let effects = update::take_in(state, message);
-    perform(effects, state, console, carry_out)
-}
-
-/// Works out what follows from the messages taken in, once for all of them; breaks if the console has to end.
-fn follow(
-    state: &mut State,
-    console: &mut ConsoleTerminal,
-    carry_out: &mut impl FnMut(Effect),
-) -> io::Result<ControlFlow<()>> {
-    let effects = update::follow_up(state);
-    perform(effects, state, console, carry_out)
+    perform(update::take_in(state, message), state, console, carry_out)
 }
 
 fn perform(

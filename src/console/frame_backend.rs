@@ -26,13 +26,8 @@ const ONE_PACKET: usize = 1200;
 
 impl<W: Write> FrameBackend<W> {
     /// Makes a backend for a terminal of this colour depth.
-    pub fn new(writer: W, depth: ColorDepth) -> Self {
-        Self { inner: CrosstermBackend::new(writer), encoder: FrameEncoder::new(depth), recorder: None, is_held: false }
-    }
-
-    /// Records all frames from now on.
-    pub fn record(&mut self, recorder: ScreenRecorder) {
-        self.recorder = Some(recorder);
+    pub fn new(writer: W, depth: ColorDepth, recorder: Option<ScreenRecorder>) -> Self {
+        Self { inner: CrosstermBackend::new(writer), encoder: FrameEncoder::new(depth), recorder, is_held: false }
     }
 
     /// Records the size of the following frames.

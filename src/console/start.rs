@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 
 use super::cluster_task::ConsoleCluster;
 use super::effects::EffectRunner;
-use super::event_loop::{self, MsgQueue, MsgSender};
+use super::event_loop::{self, MsgSender};
 use super::layout_file;
 use super::screen_recorder::ScreenRecorder;
 use super::terminal::{ConsoleTerminal, install_panic_hook};
@@ -139,22 +139,29 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     let notices = inbox.clone();
     program_log::report_to(move |notice| notices.send(notice));
     event_loop::watch_signals(handle, &inbox)?;
-    let clusters = parts.clusters.iter().map(listed);
-    let settings = parts.config.settings.clone();
-    let mut state = State::new(
-        clusters.collect(),
-        parts.config.clone().for_depth(depth),
-        event_loop::size()?,
-        clock::now(),
-        parts.offset,
-    );
+    let clusters = parts.clusters.iter().map(listed).collect();
+    let config = parts.config.clone().for_depth(depth);
+    let mut state = State::new(clusters, config, event_loop::size()?, clock::now(), parts.offset);
     state.model.tour = tour;
     note_warnings(&mut state, &parts);
-    let recorded = parts.record.clone();
-    let layout = restore_layout(handle, &mut state, &parts, &inbox);
+    let mut layout = None;
+    if let Some(folder) = &parts.state {
+        match layout_file::read_layout(folder) {
+            Ok(Some(layout)) => layout.restore(&mut state, parts.is_named),
+            Ok(None) => {}
+            Err(text) => {
+                let hint = "the next change of the layout replaces it".to_owned();
+                state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
+            }
+        }
+        if parts.clusters.first().is_some_and(|one| !one.cluster.docker.is_read_only()) {
+            layout = Some(layout_file::LayoutWriter::start(handle, folder.clone(), inbox.clone()));
+        }
+    }
+    let settings = &parts.config.settings;
     let mut effects =
-        EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.model.active, parts.state, &settings);
-    screen.reveal(effects.values.clone());
+        EffectRunner::start(handle.clone(), inbox.clone(), parts.clusters, state.model.active, parts.state, settings);
+    screen.values = effects.values.clone();
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, screen.answers())?;
     let ended = event_loop::run(&mut state, &messages, &mut screen, |effect: Effect| match (effect, &layout) {
@@ -170,52 +177,22 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
             crate::out::Out::Standard.note(line);
         }
     };
-    if let Some(path) = recorded {
+    if let Some(path) = parts.record {
         note(&format!("play the recording with `pinnace replay {}`", pinnace_core::text::sanitize::quoted_path(&path)));
     }
-    finish_changes(effects, &mut state, (&messages, ended.is_ok()), note);
-    // Drawing on a terminal that hung up fails; that is no fault of the console.
-    if io::stdin().is_terminal() { ended } else { Ok(()) }
-}
-
-/// Waits for the steps that are being updated, and notes what becomes of their changes.
-fn finish_changes(
-    effects: EffectRunner,
-    state: &mut State,
-    (messages, has_terminal): (&MsgQueue, bool),
-    note: impl Fn(&str),
-) {
-    let left = LeftChanges::of(state);
-    left.awaited(state).iter().for_each(|line| note(line));
-    effects.finish(has_terminal && !state.is_terminated);
+    let left = LeftChanges::of(&state);
+    left.awaited(&state).iter().for_each(|line| note(line));
+    effects.finish(ended.is_ok() && !state.is_terminated);
     while let Some(message) = messages.try_recv() {
         if matches!(
             message.msg,
             Msg::ChangeStarted { .. } | Msg::ChangeEvent { .. } | Msg::ChangeEnded { .. } | Msg::ChangeRefused { .. }
         ) {
             // Its effects are those of a console, which has ended.
-            let _ = take_in(state, message);
+            let _ = take_in(&mut state, message);
         }
     }
-    left.outcomes(state).iter().for_each(|line| note(line));
-}
-
-/// Restores the layout of the last console, and starts the task that saves the next one.
-fn restore_layout(
-    handle: &Handle,
-    state: &mut State,
-    parts: &ConsoleSetup,
-    inbox: &MsgSender,
-) -> Option<layout_file::LayoutWriter> {
-    let folder = parts.state.clone()?;
-    match layout_file::read_layout(&folder) {
-        Ok(Some(layout)) => layout.restore(state, parts.is_named),
-        Ok(None) => {}
-        Err(text) => {
-            let hint = "the next change of the layout replaces it".to_owned();
-            state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
-        }
-    }
-    let is_read_only = parts.clusters.first().is_none_or(|one| one.cluster.docker.is_read_only());
-    (!is_read_only).then(|| layout_file::LayoutWriter::start(handle, folder, inbox.clone()))
+    left.outcomes(&state).iter().for_each(|line| note(line));
+    // Drawing on a terminal that hung up fails; that is no fault of the console.
+    if io::stdin().is_terminal() { ended } else { Ok(()) }
 }

@@ -46,7 +46,8 @@ pub struct ConsoleTerminal {
     terminal: Terminal<FrameBackend<FrameWriter>>,
     /// The screen of the recording. Its frames are drawn on their own, so that it never has what only the operator may see.
     recorded: Option<Terminal<FrameBackend<io::Sink>>>,
-    values: ScreenValues,
+    /// The values of a rollback's parts, shown while their window is open.
+    pub(super) values: ScreenValues,
     outlet: FrameWriter,
     /// The title of the window, once it was set.
     title: Option<String>,
@@ -74,28 +75,9 @@ impl ConsoleTerminal {
         let mut outlet = FrameWriter::new()?;
         enable_raw_mode()?;
         OURS.store(true, Ordering::SeqCst);
-        let entered = Self::start(&mut outlet, depth);
-        if entered.is_err() {
-            restore();
-        }
-        entered
-    }
-
-    fn start(outlet: &mut FrameWriter, depth: ColorDepth) -> io::Result<Self> {
-        queue!(outlet, EnterAlternateScreen, EnableBracketedPaste, cursor::Hide)?;
-        if has_title() {
-            queue!(outlet, style::Print(SAVE_TITLE))?;
-        }
-        outlet.flush()?;
-        let terminal = fixed(FrameBackend::new(outlet.clone(), depth))?;
-        Ok(Self {
-            terminal,
-            recorded: None,
-            values: ScreenValues::default(),
-            outlet: outlet.clone(),
-            title: None,
-            is_stale: true,
-        })
+        let terminal = set_up(&mut outlet).and_then(|()| fixed(FrameBackend::new(outlet.clone(), depth, None)));
+        let terminal = terminal.inspect_err(|_| restore())?;
+        Ok(Self { terminal, recorded: None, values: ScreenValues::default(), outlet, title: None, is_stale: true })
     }
 
     /// Gives the terminal back to the shell and stops the process group.
@@ -115,11 +97,7 @@ impl ConsoleTerminal {
         enable_raw_mode()?;
         OURS.store(true, Ordering::SeqCst);
         self.outlet.forget_frames();
-        queue!(self.outlet, EnterAlternateScreen, EnableBracketedPaste, cursor::Hide)?;
-        if has_title() {
-            queue!(self.outlet, style::Print(SAVE_TITLE))?;
-        }
-        self.outlet.flush()?;
+        set_up(&mut self.outlet)?;
         // The next frame sets title and mouse again.
         self.title = None;
         MOUSE.store(false, Ordering::SeqCst);
@@ -169,15 +147,8 @@ impl ConsoleTerminal {
 
     /// Records all frames of the console from now on, in this colour depth.
     pub fn record(&mut self, recorder: ScreenRecorder, depth: ColorDepth) -> io::Result<()> {
-        let mut backend = FrameBackend::new(io::sink(), depth);
-        backend.record(recorder);
-        self.recorded = Some(fixed(backend)?);
+        self.recorded = Some(fixed(FrameBackend::new(io::sink(), depth, Some(recorder)))?);
         Ok(())
-    }
-
-    /// Shows these values of a rollback's parts while their window is open.
-    pub(super) fn reveal(&mut self, values: ScreenValues) {
-        self.values = values;
     }
 
     /// Marks the screen as unknown, so that the next frame is drawn in full.
@@ -231,6 +202,14 @@ impl ConsoleTerminal {
         self.outlet.write_all(around.passed_through(&sequence).as_bytes())?;
         self.outlet.flush()
     }
+}
+
+fn set_up(outlet: &mut FrameWriter) -> io::Result<()> {
+    queue!(outlet, EnterAlternateScreen, EnableBracketedPaste, cursor::Hide)?;
+    if has_title() {
+        queue!(outlet, style::Print(SAVE_TITLE))?;
+    }
+    outlet.flush()
 }
 
 /// Makes a screen with a fixed viewport, which only `draw_on` resizes: ratatui must not use another size than the state's.

@@ -16,9 +16,7 @@ use pinnace_core::change::admission::{Admitted, Need};
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand};
 use pinnace_core::journal::ChangeState;
 use pinnace_core::plan::finding::Severity;
-use pinnace_core::plan::{
-    Goal, Plan, PlanKind, PlanOptions, RedeployImage, RollbackChoice, RollbackOptions, Scope, Step, Target,
-};
+use pinnace_core::plan::{Goal, Plan, PlanKind, PlanOptions, RollbackOptions, Scope, Step, Target};
 use pinnace_core::settings::default_policy;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
@@ -40,7 +38,7 @@ pub async fn apply(
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let drawn = if planning::is_file(group, &world) {
-        if pin_args.is_some() || ways.is_some() {
+        if pin_args.is_some() || *ways != PlanArgs::default() {
             let hint = "plan again with them: `pinnace plan GROUP --pin … --out FILE`";
             return Err(usage("a saved plan accepts no edits and no plan options", hint));
         }
@@ -60,34 +58,11 @@ pub async fn apply(
     } else {
         super::plan::of_pins(&session, &mut world, group, pin_args, ways).await?
     };
-    if dry_run {
-        return drawn.show(&session, None, how.settle, json);
-    }
-    carry_out(&session, &drawn, how, json).await
-}
-
-/// Plans a rollback and applies it.
-pub async fn rollback(
-    cli: &CliContext,
-    target: &str,
-    to: Option<&str>,
-    rollback: RollbackOptions,
-    how: &PlanApplyArgs,
-) -> Result<Exit, Failure> {
-    towards(cli, target, how, rollback, |world, group, scope| {
-        let to = to.map(|to| RollbackChoice::read(to, world.history(&group)));
-        Goal::Back { group, scope, to }
-    })
-    .await
-}
-
-/// Plans a redeploy and applies it.
-pub async fn redeploy(cli: &CliContext, target: &str, by: RedeployImage, how: &PlanApplyArgs) -> Result<Exit, Failure> {
-    towards(cli, target, how, RollbackOptions::default(), |_, group, scope| Goal::Redeploy { group, scope, by }).await
+    show_or_apply(&session, drawn, how, dry_run, None, json).await
 }
 
 /// Plans the goal for a target, and applies it unless it has only to be shown or saved.
-async fn towards(
+pub async fn towards(
     cli: &CliContext,
     target: &str,
     how: &PlanApplyArgs,
@@ -100,19 +75,21 @@ async fn towards(
     let goal = goal(&world, group, scope);
     let options = PlanOptions { rollback, ..planning::options(&world, goal.group(), &how.plan)? };
     let drawn = PlanWithInput::with_options(&session, &mut world, goal, options).await?;
-    if how.dry_run || how.out.is_some() {
-        return drawn.show(&session, how.out.as_deref(), how.apply.settle, how.json);
-    }
-    carry_out(&session, &drawn, &how.apply, how.json).await
+    show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }
 
-/// Applies a plan, unless it has nothing to do or something forbids it.
-pub async fn carry_out(
+/// Applies a plan, unless it has only to be shown or saved, it has nothing to do, or something forbids it.
+pub async fn show_or_apply(
     session: &Session,
-    drawn: &PlanWithInput,
+    drawn: PlanWithInput,
     how: &SharedApplyArgs,
+    dry_run: bool,
+    out: Option<&Path>,
     json: bool,
 ) -> Result<Exit, Failure> {
+    if dry_run || out.is_some() {
+        return drawn.show(session, out, how.settle, json);
+    }
     let plan = &drawn.draft.plan;
     if !json {
         plan_text::print(&session.out, plan, planning::settle(session, how.settle), session.is_verbose);
@@ -133,19 +110,6 @@ pub async fn carry_out(
             Ok(exit)
         }
     }
-}
-
-/// Returns the options for applying a change: the defaults for its group, and the flags over them.
-fn options(session: &Session, group: &GroupKey, how: &SharedApplyArgs) -> ExecuteOptions {
-    let on_failure = how.on_failure.map(|chosen| match chosen {
-        OnFailureArg::RollBackAll => OnFailure::RollBackAll,
-        OnFailureArg::RollBackUnit => OnFailure::RollBackUnit,
-        OnFailureArg::Stop => OnFailure::Stop,
-        OnFailureArg::Continue => OnFailure::Continue,
-    });
-    let mode = ExecutionPolicy { step: how.step, ..default_policy(group, false) };
-    let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
-    ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen)
 }
 
 /// Explains why a change cannot be taken over.
@@ -171,7 +135,15 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change.clone(), |_| false).await;
     let start = start.map_err(|refusal| not_taken_over(&change, refusal))?;
-    let options = options(session, &plan.group, how);
+    let on_failure = how.on_failure.map(|chosen| match chosen {
+        OnFailureArg::RollBackAll => OnFailure::RollBackAll,
+        OnFailureArg::RollBackUnit => OnFailure::RollBackUnit,
+        OnFailureArg::Stop => OnFailure::Stop,
+        OnFailureArg::Continue => OnFailure::Continue,
+    });
+    let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
+    let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
+    let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
     session.warn_of_the_journal();
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();
@@ -192,8 +164,15 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
         hint: "run `pinnace history` for its state, and `pinnace resume` to take it over".into(),
         exit: Exit::Partial,
     })??;
-    let exit = exit(&outcome, &progress);
-    let held = progress.held().filter(|_| outcome == RunOutcome::Detached);
+    let carries = (0..progress.steps.len()).any(|step| progress.carries(step));
+    let exit = match outcome {
+        RunOutcome::Ended(ChangeState::Done) => Exit::Done,
+        RunOutcome::Ended(ChangeState::RolledBackByUser) if !carries => Exit::Done,
+        _ if carries => Exit::Partial,
+        RunOutcome::Ended(_) => Exit::Trouble,
+        _ => Exit::Partial,
+    };
+    let held = if outcome == RunOutcome::Detached { progress.held() } else { None };
     let word = if held.is_some() { "held" } else { label(&outcome) };
     if json {
         session.out.json(&to_json(plan, &progress, word, held));
@@ -203,7 +182,7 @@ pub async fn follow(session: &Session, admitted: Admitted, how: &SharedApplyArgs
     if session.out.has_failed() {
         session.out.note(&format!("change {change} of {} ran without its output: {}", plan.group, label(&outcome)));
     }
-    choices(session, (&change, plan), &outcome, &progress);
+    choices(session, &change, plan, &outcome, &progress);
     Ok(exit)
 }
 
@@ -262,19 +241,8 @@ fn label(outcome: &RunOutcome) -> &'static str {
     }
 }
 
-fn exit(outcome: &RunOutcome, progress: &Progress) -> Exit {
-    let carries = (0..progress.steps.len()).any(|step| progress.carries(step));
-    match outcome {
-        RunOutcome::Ended(ChangeState::Done) => Exit::Done,
-        RunOutcome::Ended(ChangeState::RolledBackByUser) if !carries => Exit::Done,
-        _ if carries => Exit::Partial,
-        RunOutcome::Ended(_) => Exit::Trouble,
-        _ => Exit::Partial,
-    }
-}
-
 /// Prints the possible next commands.
-fn choices(session: &Session, (change, plan): (&str, &Plan), outcome: &RunOutcome, progress: &Progress) {
+fn choices(session: &Session, change: &str, plan: &Plan, outcome: &RunOutcome, progress: &Progress) {
     let (out, cluster, group) = (&session.out, session.option(), quoted(&plan.group.to_string()));
     let failed = progress.steps.iter().position(|step| step.failure.is_some());
     match outcome {

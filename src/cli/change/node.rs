@@ -30,8 +30,5 @@ pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
     }
     let ways = PlanArgs { allow: how.allow.clone(), ..PlanArgs::default() };
     let drawn = PlanWithInput::up(&session, &mut world, Goal::nodes(ids, action), &ways).await?;
-    if how.dry_run || how.out.is_some() {
-        return drawn.show(&session, how.out.as_deref(), how.apply.settle, how.json);
-    }
-    apply::carry_out(&session, &drawn, &how.apply, how.json).await
+    apply::show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }

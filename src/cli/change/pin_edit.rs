@@ -1,7 +1,6 @@
 //! The edit of a group's pins that a command line asks for: `--pin`, `--unpin` or `--pins`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::Session;
@@ -42,49 +41,17 @@ pub async fn edited(
             let hint = format!("name the group, {}, or use `--pin`", quoted(&group.to_string()));
             return Err(usage("`--pins` replaces the pins of a whole group, not those of one service", hint));
         }
-        return from_file(file, world, group);
+        let name = name_of(file);
+        let text = read_text(file, FileKind::Pins)
+            .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
+        if !pins::is_json(&text) {
+            return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
+        }
+        let taken =
+            pins::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
+        return Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() });
     }
     let mut text = session.pins_in_force(world, group).await?;
-    let mut set = BTreeSet::new();
-    for PinChange { key, image, .. } in changes(edit, &text, world, (group, scope))? {
-        match image {
-            Some(image) => {
-                let image = whole_reference(session, world, (group, &key), image).await?;
-                set.extend([pins::pin(&mut text, world, group, &key, &image)]);
-            }
-            None => set.extend(pins::unpin(&mut text, world, group, &key)),
-        }
-    }
-    Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
-}
-
-fn from_file(file: &Path, world: &World, group: &GroupKey) -> Result<EditedPinDoc, Failure> {
-    let name = name_of(file);
-    let text = read_text(file, FileKind::Pins)
-        .map_err(|error| usage(format!("cannot read {name}: {error}"), "name a readable TOML file"))?;
-    if !pins::is_json(&text) {
-        return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });
-    }
-    let taken = pins::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
-    Ok(EditedPinDoc { text: taken.text, remarks: taken.remarks, ..EditedPinDoc::default() })
-}
-
-/// One `--pin` or `--unpin`.
-struct PinChange<'a> {
-    /// The option as it was typed.
-    typed: String,
-    key: PinScope,
-    /// `None` clears the pin.
-    image: Option<&'a str>,
-}
-
-/// Reads the options, of which no two may want different things of one pin.
-fn changes<'a>(
-    edit: &'a PinEditArgs,
-    in_force: &str,
-    world: &World,
-    (group, scope): (&GroupKey, &Scope),
-) -> Result<Vec<PinChange<'a>>, Failure> {
     let mut changes = Vec::new();
     for pin in &edit.pin {
         let (member, image) = pin.split_once('=').map_or((None, pin.as_str()), |(member, image)| (Some(member), image));
@@ -95,7 +62,7 @@ fn changes<'a>(
         }
         changes.push(PinChange { typed: format!("--pin {pin}"), key, image: Some(image.trim()) });
     }
-    let in_force = pins::read(in_force).pins;
+    let in_force = pins::read(&text).pins;
     for member in &edit.unpin {
         // A pin outlives its service.
         let left_over = [PinScope::Service(member.clone()), PinScope::Member(member.clone())];
@@ -113,7 +80,26 @@ fn changes<'a>(
             return Err(usage(message, "leave one of them out"));
         }
     }
-    Ok(changes)
+    let mut set = BTreeSet::new();
+    for PinChange { key, image, .. } in changes {
+        match image {
+            Some(image) => {
+                let image = whole_reference(session, world, (group, &key), image).await?;
+                set.extend([pins::pin(&mut text, world, group, &key, &image)]);
+            }
+            None => set.extend(pins::unpin(&mut text, world, group, &key)),
+        }
+    }
+    Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
+}
+
+/// One `--pin` or `--unpin`.
+struct PinChange<'a> {
+    /// The option as it was typed.
+    typed: String,
+    key: PinScope,
+    /// `None` clears the pin.
+    image: Option<&'a str>,
 }
 
 fn key(world: &World, (group, scope): (&GroupKey, &Scope), member: Option<&str>) -> Result<PinScope, Failure> {

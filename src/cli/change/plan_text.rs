@@ -42,9 +42,9 @@ pub fn print(out: &Out, plan: &Plan, settle: Duration, is_verbose: bool) {
         }
     }
     let effect = plan.active().next().map(|_| plan.headline()).filter(|effect| !effect.is_empty());
-    let remarks = plan.remarks().into_iter().map(|remark| remark.text).filter(|_| !is_verbose);
+    let remarks = if is_verbose { Vec::new() } else { plan.remarks() };
     findings(|finding| finding.severity != Severity::Info && !finding.leads());
-    for text in effect.into_iter().chain(remarks) {
+    for text in effect.into_iter().chain(remarks.into_iter().map(|remark| remark.text)) {
         out.paragraph(2, &text);
     }
     findings(|finding| finding.severity == Severity::Info);

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use pinnace_core::change::{
-    ChangeAdvance, ChangeEvent, ChangeEventKind, Comparison, OperatorCommand, Progress, Question, StepPhase,
-    StepProgress, WHOLE,
+    ChangeAdvance, ChangeEvent, ChangeEventKind, Comparison, OperatorCommand, Progress, Question, StepProgress, WHOLE,
 };
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::{Plan, Step};
@@ -181,12 +180,10 @@ pub fn compare(out: &Out, comparison: &Comparison) {
 
 /// Formats the phases of a step: ` (update 0.1 s, starting 6.2 s)`; empty while one is running.
 fn took(step: &StepProgress, planned: Option<&Step>) -> String {
-    let steps: Vec<_> = step.steps().iter().map(|(phase, _, took)| took.map(|took| (*phase, took))).collect();
-    let text = |(phase, took): &(StepPhase, Duration)| {
-        format!("{} {:.1} s", phase.label_in(planned, step.direction), took.as_secs_f64())
-    };
-    match steps.into_iter().collect::<Option<Vec<_>>>() {
-        Some(steps) if !steps.is_empty() => format!(" ({})", steps.iter().map(text).collect::<Vec<_>>().join(", ")),
-        _ => String::new(),
+    let mut phases = Vec::new();
+    for (phase, _, took) in step.steps() {
+        let Some(took) = took else { return String::new() };
+        phases.push(format!("{} {:.1} s", phase.label_in(planned, step.direction), took.as_secs_f64()));
     }
+    if phases.is_empty() { String::new() } else { format!(" ({})", phases.join(", ")) }
 }

@@ -34,10 +34,20 @@ pub async fn run(
 ) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
-    if order(*choice).is_none() {
+    let order = match choice {
+        ResumeChoice { forward: true, .. } => Some(OperatorCommand::Continue),
+        ResumeChoice { roll_back: true, .. } => Some(OperatorCommand::RollBack),
+        ResumeChoice { keep: true, .. } => Some(OperatorCommand::KeepAsIs),
+        _ => None,
+    };
+    if order.is_none() {
         session.cluster.check_owners(&mut world).await;
     }
-    let entry = named(&world, change)?.clone();
+    let found = find_change(world.histories(), change)
+        .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
+    let entry = found
+        .cloned()
+        .ok_or_else(|| usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"))?;
     let slot = entry.slot.clone();
     if slot.labels.state.is_terminal() {
         let state = slot.labels.state.label();
@@ -65,12 +75,12 @@ pub async fn run(
     }
     // `--json` has the plan as `apply` printed it, whatever format its policy needs.
     record.plan.use_oldest_format();
-    let Some(order) = order(*choice) else {
+    let Some(order) = order else {
         let group = record.plan.group.clone();
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
         let missing = missing.map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
         session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
-        offer_with_hold(&session, &entry, &record, &world, json).await;
+        offer(&session, &entry, &record, &world, json).await;
         return Ok(Exit::Choice);
     };
     let progress = Progress::of_slot(&slot, record.plan.steps.len());
@@ -86,40 +96,6 @@ pub async fn run(
         session.out.note(&format!("waiting {1} s for a heartbeat of {0}", slot.labels.by, STILL.as_secs()));
     }
     apply::follow(&session, admitted, how, json).await
-}
-
-/// Prints the choices; for a held change, how its new tasks fare beside the old ones first.
-async fn offer_with_hold(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
-    let slot = &entry.slot;
-    if !json
-        && let Some(step) = slot.held_unit().and_then(|at| record.plan.steps.get(at))
-        && let Some(query) = step.comparison_query()
-        && let Some(service) = world.services.get(&query.service)
-    {
-        if !step.image().is_some_and(|image| image.holds(service)) {
-            return offer_end_of_hold(session, &slot.change, service);
-        }
-        if let Some(comparison) = session.cluster.compare(&query, Default::default()).await {
-            super::progress_text::compare(&session.out, &comparison);
-        }
-    }
-    offer(session, entry, record, world, json);
-}
-
-/// Returns the change that an id or its beginning names.
-fn named<'a>(world: &'a World, change: &str) -> Result<&'a ChangeEntry, Failure> {
-    let found = find_change(world.histories(), change)
-        .map_err(|several| usage(format!("`{change}` is ambiguous: {several}"), "name one by its whole id"))?;
-    found.ok_or_else(|| usage(format!("unknown change `{change}`"), "run `pinnace history` to list the changes"))
-}
-
-fn order(choice: ResumeChoice) -> Option<OperatorCommand> {
-    match choice {
-        ResumeChoice { forward: true, .. } => Some(OperatorCommand::Continue),
-        ResumeChoice { roll_back: true, .. } => Some(OperatorCommand::RollBack),
-        ResumeChoice { keep: true, .. } => Some(OperatorCommand::KeepAsIs),
-        _ => None,
-    }
 }
 
 /// Says that another client's deploy has replaced a hold, and how the change is ended.
@@ -138,9 +114,21 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
     out.line(&format!("pinnace resume {change}{} --keep  {effect}", session.option()));
 }
 
-/// Prints the choices, each described by the resulting images.
-fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
+/// Prints the choices, each described by the resulting images; for a held change, how its new tasks fare first.
+async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
     let (out, slot, cluster) = (&session.out, &entry.slot, session.option());
+    if !json
+        && let Some(step) = slot.held_unit().and_then(|at| record.plan.steps.get(at))
+        && let Some(query) = step.comparison_query()
+        && let Some(service) = world.services.get(&query.service)
+    {
+        if !step.image().is_some_and(|image| image.holds(service)) {
+            return offer_end_of_hold(session, &slot.change, service);
+        }
+        if let Some(comparison) = session.cluster.compare(&query, Default::default()).await {
+            super::progress_text::compare(&session.out, &comparison);
+        }
+    }
     let progress = Progress::of_slot(slot, record.plan.steps.len());
     let (plan, progress, history) = (&record.plan, &progress, world.history(&record.plan.group));
     let edited = &edited_by_others(Some(plan), progress, world);

@@ -18,10 +18,7 @@ pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
     let goal = goal(&world, &args.replicas)?;
     let ways = PlanArgs { order: args.order.clone(), allow: args.allow.clone(), ..PlanArgs::default() };
     let planned = PlanWithInput::up(&session, &mut world, goal, &ways).await?;
-    if args.dry_run || args.out.is_some() {
-        return planned.show(&session, args.out.as_deref(), args.apply.settle, args.json);
-    }
-    apply::carry_out(&session, &planned, &args.apply, args.json).await
+    apply::show_or_apply(&session, planned, &args.apply, args.dry_run, args.out.as_deref(), args.json).await
 }
 
 /// Returns the goal for arguments such as `web_api=5` or `web_api=+1`; all services have to be of one group.
@@ -29,18 +26,13 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
     let mut replicas = BTreeMap::new();
     let mut groups: Vec<GroupKey> = Vec::new();
     for arg in args {
-        let wrong = |message: String| {
-            usage(
-                message,
-                "write a number such as `web_api=3`, or a difference such as `web_api=+1`; 0 stops a service",
-            )
-        };
+        let hint = "write a number such as `web_api=3`, or a difference such as `web_api=+1`; 0 stops a service";
         let parts = arg.rsplit_once('=').filter(|(_, count)| ReplicaTarget::read(count, u64::MAX).is_ok());
-        let (name, count) = parts.ok_or_else(|| wrong(format!("`{arg}` is not SERVICE=N")))?;
+        let (name, count) = parts.ok_or_else(|| usage(format!("`{arg}` is not SERVICE=N"), hint))?;
         let (group, service) = service(world, name)?;
         let target = match service.mode {
             ServiceMode::Replicated(now) => {
-                ReplicaTarget::read(count, now).map_err(|why| wrong(format!("{}: {why}", service.name)))?
+                ReplicaTarget::read(count, now).map_err(|why| usage(format!("{}: {why}", service.name), hint))?
             }
             // The plan says why it cannot be scaled to any number.
             _ => ReplicaTarget::Start,

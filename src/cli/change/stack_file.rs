@@ -22,7 +22,7 @@ use super::check::{findings, report};
 use super::pin_edit::EditedPinDoc;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, trouble, usage};
 use crate::out::counted;
 
 fn variables() -> Variables {
@@ -103,11 +103,7 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =
             format!("not checked: the mistake in line {} of the configuration may hide a rule of trust", mistake.line);
-        return Err(Failure {
-            message,
-            hint: "`pinnace config check` lists what to correct".to_owned(),
-            exit: Exit::Trouble,
-        });
+        return Err(trouble(message, "`pinnace config check` lists what to correct"));
     }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {

@@ -33,6 +33,10 @@ impl ClusterEndpoint {
         std::iter::once(&self.first.host).chain(&self.others).map(|host| canonical(&host.address())).collect()
     }
 
+    fn has_any(&self, addresses: &[String]) -> bool {
+        self.addresses().iter().any(|own| addresses.contains(own))
+    }
+
     /// Returns the endpoint that flags and environment select for a command without a choice of its own.
     fn current(host: Option<String>) -> Result<Self, DockerError> {
         EndpointInputs::from_env(host, None).endpoint().map(Self::from)
@@ -48,8 +52,8 @@ impl ClusterEndpoint {
             EndpointSetting::Context(context) => return Self::of_context(context),
             EndpointSetting::Hosts(hosts) => hosts,
         };
-        let endpoint = |host: &String| EndpointInputs::from_env(Some(host.clone()), None).endpoint();
-        let mut all = hosts.iter().map(endpoint).collect::<Result<Vec<_>, _>>()?.into_iter();
+        let all = hosts.iter().map(|host| EndpointInputs::from_env(Some(host.clone()), None).endpoint());
+        let mut all = all.collect::<Result<Vec<_>, _>>()?.into_iter();
         let nothing = || DockerError::Endpoint {
             why: format!("cluster {} has no host", settings.name),
             hint: "name its managers under `host` in the configuration".to_owned(),
@@ -227,16 +231,6 @@ fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
     left
 }
 
-/// Returns the names of the Docker contexts with one of these addresses.
-fn context_names(addresses: &[String]) -> Vec<String> {
-    let names = EndpointInputs::from_env(None, None).contexts().names.into_iter();
-    let is_one = |name: &String| {
-        let context = ClusterEndpoint::of_context(name);
-        context.is_ok_and(|context| context.addresses().iter().any(|address| addresses.contains(address)))
-    };
-    names.filter(is_one).collect()
-}
-
 /// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
 /// engine that flags and environment select.
 pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
@@ -266,16 +260,19 @@ pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only
     let mut names: Vec<String> = tables.iter().map(|table| table.name.clone()).collect();
     names.push(name.to_owned());
     if !settings.guards.is_empty() {
-        names.extend(context_names(addresses));
+        for context in EndpointInputs::from_env(None, None).contexts().names {
+            if ClusterEndpoint::of_context(&context).is_ok_and(|known| known.has_any(addresses)) {
+                names.push(context);
+            }
+        }
     }
     if read_only { WriteProtection::ReadOnly } else { WriteProtection::of(settings, &tables, &names) }
 }
 
 /// Returns the tables of the configuration for a cluster, that of its name first.
 pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
-    let has_address = |one: &&ClusterSettings| {
-        ClusterEndpoint::configured(one).is_ok_and(|known| known.addresses().iter().any(|at| addresses.contains(at)))
-    };
+    let has_address =
+        |one: &&ClusterSettings| ClusterEndpoint::configured(one).is_ok_and(|known| known.has_any(addresses));
     let named = settings.clusters.iter().filter(|one| one.name == name);
     named.chain(settings.clusters.iter().filter(|one| one.name != name).filter(has_address)).collect()
 }

@@ -50,24 +50,22 @@ impl Session {
         for choice in clusters::of_console(common, &self.config.settings) {
             let addresses = choice.addresses();
             let ClusterChoice { name, reach, is_unnamed } = choice;
-            let settings = self.config.settings.clusters.iter().find(|one| one.name == name).filter(|_| !is_unnamed);
+            let settings = self.config.settings.clusters.iter().find(|one| !is_unnamed && one.name == name);
             let guard = guard_of(&self.config.settings, &name, &addresses, read_only);
-            let docker = reach.and_then(|reach| match reach {
-                ClusterReach::Endpoint(endpoint) => endpoint.connect(guard == WriteProtection::ReadOnly).map(Some),
-                ClusterReach::Given(_) => Ok(None),
-            });
+            let docker = match reach {
+                Ok(ClusterReach::Endpoint(endpoint)) => endpoint.connect(guard == WriteProtection::ReadOnly),
+                Ok(ClusterReach::Given(_)) => continue,
+                Err(fault) => Err(fault),
+            };
             let docker = match docker {
-                Ok(Some(docker)) => docker,
-                Ok(None) => continue,
+                Ok(docker) => docker,
                 Err(fault) => {
                     unusable.push((format!("cluster {name} is left out: {fault}"), fault.hint()));
                     continue;
                 }
             };
             // The cluster of the command line may be one of these: then the file's name and guard apply to it.
-            let is_known =
-                |known: &&mut ConsoleCluster| addresses.contains(&canonical(&known.cluster.docker.address()));
-            let known = clusters.iter_mut().find(is_known);
+            let known = clusters.iter_mut().find(|one| addresses.contains(&canonical(&one.cluster.docker.address())));
             if let Some(known) = known {
                 if settings.is_some() {
                     (known.name, known.guard) = (name, guard.max(known.guard));

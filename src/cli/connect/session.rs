@@ -50,7 +50,9 @@ impl CliContext {
     /// Warns if a mistake in the configuration makes pinnace read-only.
     pub fn warn_of_lock(&self, config: &Configuration) {
         // With a choice, this is one of several clusters, and the warning was printed when they were chosen.
-        if let Some(mistake) = config.settings.locked_by.as_ref().filter(|_| self.choice.is_none()) {
+        if self.choice.is_none()
+            && let Some(mistake) = &config.settings.locked_by
+        {
             self.out.note(&clean(&format!("warning: read-only because of {mistake}").replace('\n', "; ")));
         }
     }
@@ -116,17 +118,9 @@ impl Session {
                     (cluster, VersionManifestLoader::default())
                 };
                 let read_only = cli.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
-                let (out, guard) = (cli.out.clone(), guard_of(&config.settings, &choice.name, &[], read_only));
-                Ok(Self {
-                    name: choice.name,
-                    guard,
-                    out,
-                    is_verbose: cli.common.verbose,
-                    cluster,
-                    state: Some(state),
-                    versions,
-                    config,
-                })
+                let guard = guard_of(&config.settings, &choice.name, &[], read_only);
+                let (out, is_verbose) = (cli.out.clone(), cli.common.verbose);
+                Ok(Self { name: choice.name, guard, out, is_verbose, cluster, state: Some(state), versions, config })
             }
         }
     }

@@ -36,8 +36,7 @@ impl ClusterSearch {
     /// Returns whether this is the swarm of another result: two contexts can name managers of one swarm, whose services must not
     /// count twice. A copy of a swarm has the id of its original too, but not for long the same tasks.
     fn repeats(&self, known: &Self) -> bool {
-        let found = |one: &Self| one.found.as_ref().ok().cloned();
-        !self.swarm.is_empty() && self.swarm == known.swarm && found(self) == found(known)
+        !self.swarm.is_empty() && self.swarm == known.swarm && self.found.as_ref().ok() == known.found.as_ref().ok()
     }
 }
 
@@ -78,43 +77,37 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
     let (name, is_unnamed) = (choice.name.clone(), choice.is_unnamed);
     let own = CliContext { choice: Some(choice), ..cli.clone() };
     let (mut gap, mut swarm) = (None, String::new());
-    let found = search_swarm(&own, subject, &mut gap, &mut swarm).await;
+    let found = async {
+        let session = Session::open(&own)?;
+        let (cluster, mut facts) = (&session.cluster, session.facts());
+        let mut world = cluster.world().await?;
+        swarm.clone_from(&world.engine.swarm);
+        let clock = cluster.docker.clock();
+        match cluster.logged_events(&world.engine.swarm).await {
+            Ok(events) => drop(world.apply(Observation::Events(events), clock.now())),
+            Err(error) => gap = Some(error.to_string()),
+        }
+        let mut result = search(subject, &world, &facts, clock.now());
+        for _ in 0..ROUNDS {
+            if gap.is_some() {
+                result.wants.retain(|want| !want.is_for_cluster());
+            }
+            if result.wants.is_empty() {
+                break;
+            }
+            // The image that a service has now is known without its history.
+            if let Err(fault) = cluster.learn(&result.wants, &mut world, &mut facts).await {
+                gap = Some(fault.why());
+            }
+            result = search(subject, &world, &facts, clock.now());
+        }
+        Ok(result)
+    }
+    .await;
     if is_unnamed && found.is_err() && is_outside_swarms(&own).await {
         return None;
     }
     Some(ClusterSearch { name, found, swarm, gap })
-}
-
-async fn search_swarm(
-    cli: &CliContext,
-    subject: &SearchSubject,
-    gap: &mut Option<String>,
-    swarm: &mut String,
-) -> Result<SearchResult, Failure> {
-    let session = Session::open(cli)?;
-    let (cluster, mut facts) = (&session.cluster, session.facts());
-    let mut world = cluster.world().await?;
-    swarm.clone_from(&world.engine.swarm);
-    let clock = cluster.docker.clock();
-    match cluster.logged_events(&world.engine.swarm).await {
-        Ok(events) => drop(world.apply(Observation::Events(events), clock.now())),
-        Err(error) => *gap = Some(error.to_string()),
-    }
-    let mut result = search(subject, &world, &facts, clock.now());
-    for _ in 0..ROUNDS {
-        if gap.is_some() {
-            result.wants.retain(|want| !want.is_for_cluster());
-        }
-        if result.wants.is_empty() {
-            break;
-        }
-        // The image that a service has now is known without its history.
-        if let Err(fault) = cluster.learn(&result.wants, &mut world, &mut facts).await {
-            *gap = Some(fault.why());
-        }
-        result = search(subject, &world, &facts, clock.now());
-    }
-    Ok(result)
 }
 
 fn to_wire(one: &ClusterSearch) -> SearchedCluster {
@@ -202,15 +195,9 @@ fn row(cluster: &str, one: &ImageUse) -> Vec<String> {
         None => by.to_owned(),
     };
     let nodes = one.nodes.join(",");
-    vec![
-        cluster.to_owned(),
-        one.group.to_string(),
-        one.service.clone(),
-        one.state.label().to_owned(),
-        since.trim().to_owned(),
-        nodes,
-        by,
-    ]
+    [cluster, &one.group.to_string(), &one.service, one.state.label(), since.trim(), &nodes, &by]
+        .map(str::to_owned)
+        .to_vec()
 }
 
 /// Describes the image of a row: its reference, why it matches, and whether its tag has a newer build.

@@ -9,10 +9,10 @@ use std::path::Path;
 use super::{short_digests, tag_list};
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::{Exit, Failure, usage};
+use crate::cli::{Exit, Failure, trouble, usage};
 use pinnace_core::image::contract::{Contract, ContractError};
 use pinnace_core::image::inspect::{ContractVerdict, InspectionInput, MissingInfo};
-use pinnace_core::image::registry::{Facts, ImageFilesState, ImageInfo};
+use pinnace_core::image::registry::{Facts, ImageFilesState};
 use pinnace_core::image::{ImageRef, Platform, contract, inspect, with_short_digest};
 use pinnace_core::plan::check::failure;
 use pinnace_core::text::size::size;
@@ -45,28 +45,22 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     let base = configured.base_of(&image);
     let start = InspectionInput { image: &image, facts: &nothing, platform, base, contract, files: &unread };
     cluster.learn_all(&mut facts, |facts| InspectionInput { facts, ..start }.queries()).await;
-    for about in to_read(&InspectionInput { facts: &facts, ..start }, asked.files) {
+    let view = InspectionInput { facts: &facts, ..start };
+    let mut to_read = view.unread();
+    if asked.files
+        && let Ok(about) = view.shown()
+        && !to_read.iter().any(|known| known.manifest == about.manifest)
+    {
+        to_read.push(about);
+    }
+    for about in to_read {
         if !asked.json {
             let on = about.platform.as_ref().map(|platform| format!(" for {platform}")).unwrap_or_default();
             session.out.note(&format!("reading {} of layers{on} …", size(about.size())));
         }
         files.insert(about.manifest.clone(), cluster.files(&image, about, |_| ()).await);
     }
-    finish(&session, &InspectionInput { facts: &facts, files: &files, ..start }, asked)
-}
-
-/// Returns the images whose layers have to be read: those that the contract needs, and the one whose files are listed.
-fn to_read<'a>(view: &InspectionInput<'a>, listed: bool) -> Vec<&'a ImageInfo> {
-    let mut all = view.unread();
-    if let Some(about) = view.shown().ok().filter(|_| listed)
-        && !all.iter().any(|known| known.manifest == about.manifest)
-    {
-        all.push(about);
-    }
-    all
-}
-
-fn finish(session: &Session, view: &InspectionInput<'_>, asked: &InspectArgs) -> Result<Exit, Failure> {
+    let view = InspectionInput { files: &files, ..view };
     let now = session.cluster.docker.clock().now();
     let files = view.shown().ok().and_then(|about| view.files.get(&about.manifest));
     let told = view.wire(asked.files);
@@ -86,7 +80,7 @@ fn finish(session: &Session, view: &InspectionInput<'_>, asked: &InspectArgs) ->
         Err(_) => {}
     }
     if let Err(lack) = told {
-        return Err(lacking(view, &lack));
+        return Err(lacking(&view, &lack));
     }
     if let Some(ImageFilesState::Failed(why)) = files {
         let hint = "run the command again; it starts from the first layer";
@@ -97,13 +91,9 @@ fn finish(session: &Session, view: &InspectionInput<'_>, asked: &InspectArgs) ->
         Some(ContractVerdict::Kept(true)) => Exit::Done,
         None if view.contract.is_none() => Exit::Done,
         None | Some(ContractVerdict::Kept(false)) => {
-            return Err(trouble("the check of the contract is incomplete".to_owned(), "see what is missing above"));
+            return Err(trouble("the check of the contract is incomplete", "see what is missing above"));
         }
     })
-}
-
-fn trouble(message: String, hint: impl Into<String>) -> Failure {
-    Failure { message, hint: hint.into(), exit: Exit::Trouble }
 }
 
 fn lacking(view: &InspectionInput<'_>, lack: &MissingInfo) -> Failure {

@@ -68,11 +68,9 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
             needed.runs |= owner.runs;
             needed.services.extend(owner.services.iter().cloned());
         }
-        gaps.extend(
-            fact.failed()
-                .filter(|why| **why != LookupError::NotFound)
-                .map(|why| why.sentence(&image.host, "such image")),
-        );
+        if let Some(why) = fact.failed().filter(|why| **why != LookupError::NotFound) {
+            gaps.insert(why.sentence(&image.host, "such image"));
+        }
         gaps.extend((!fact.answered()).then(|| format!("{} counts pulls; `--details` asks all the same", image.host)));
     }
     gaps

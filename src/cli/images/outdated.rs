@@ -98,13 +98,10 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         let runs = ImageRef::parse(&row.image).map_or_else(|_| row.image.clone(), |image| image.short(true));
         let offers = Level::ALL
             .map(|level| row.offer(level).map_or_else(|| "-".to_owned(), |offer| aged(offer.word(), offer.built)));
-        table.push(
-            [row.name.clone(), aged(&runs, row.built)]
-                .into_iter()
-                .chain(offers)
-                .chain([row.remarks().join("; ")])
-                .collect(),
-        );
+        let mut cells = vec![row.name.clone(), aged(&runs, row.built)];
+        cells.extend(offers);
+        cells.push(row.remarks().join("; "));
+        table.push(cells);
     }
     if table.len() > 1 {
         out.table(&table);

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::Session;
-use crate::cli::{Exit, Failure};
+use crate::cli::{Exit, Failure, trouble};
 
 /// The number of tags whose digests and ages are looked up; the others are only named.
 const LOOKED_UP: usize = 30;
@@ -25,7 +25,7 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     cluster.learn_all(&mut facts, list).await;
     if let Fact::Failed { why, .. } = facts.tags(image.repository()) {
         let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
-        return Err(Failure { message, hint: why.hint(&image.host), exit: Exit::Trouble });
+        return Err(trouble(message, why.hint(&image.host)));
     }
     // The answer about the first tags says whether the registry counts pulls.
     let first: Vec<String> = tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|one| one.tag).collect();
@@ -82,9 +82,10 @@ fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
 
 /// Returns the queries about tags whose answers are missing.
 fn queries(tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
-    let want = |one: TagCandidate| match one.by_digest() {
-        None => Some(FactQuery::Image(one.text.clone())).filter(|_| !facts.image(&one.text).answered()),
-        Some(text) => Some(FactQuery::ImageInfo(text.clone())).filter(|_| !facts.image_info(&text).answered()),
-    };
-    tags.filter_map(want).collect()
+    tags.filter_map(|one| match one.by_digest() {
+        None if !facts.image(&one.text).answered() => Some(FactQuery::Image(one.text)),
+        Some(text) if !facts.image_info(&text).answered() => Some(FactQuery::ImageInfo(text)),
+        _ => None,
+    })
+    .collect()
 }

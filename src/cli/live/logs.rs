@@ -73,7 +73,11 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         print.await;
         read?;
     }
-    printer.say_if_empty();
+    match (printer.printed, printer.read) {
+        (0, 0) => session.out.note("no lines"),
+        (0, read) => session.out.note(&format!("none of {read} {} matches", plural(read, "line"))),
+        _ => {}
+    }
     Ok(Exit::Done)
 }
 
@@ -186,14 +190,6 @@ impl LogPrinter<'_> {
 
     fn is_merged(&self) -> bool {
         matches!(self.out, Out::Merged(_))
-    }
-
-    fn say_if_empty(&self) {
-        match (self.printed, self.read) {
-            (0, 0) => self.out.note("no lines"),
-            (0, read) => self.out.note(&format!("none of {read} {} matches", plural(read, "line"))),
-            _ => {}
-        }
     }
 }
 

@@ -6,11 +6,10 @@ use super::{databases, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
+use pinnace_core::history::changed_since_good;
 use pinnace_core::history::returned::Returned;
-use pinnace_core::history::{NodeCondition, changed_since_good};
 use pinnace_core::image::digest_of;
 use pinnace_core::swarm::databases::Effort;
-use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of, selector};
 use pinnace_core::text::sanitize::{clean, quoted};
@@ -42,14 +41,50 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     });
     returned.retain(|id, _| world.services.get(id).is_some_and(is_shown));
     let now = session.cluster.docker.clock().now();
-    let mut status = status(&session.name, &world, is_shown, (&returned, now));
-    let conditions = add_conditions(&session, &mut world, &mut status).await;
+    let shown = world.services.values().filter(|service| is_shown(service));
+    let mut services: Vec<(HealthState, StatusService)> = shown
+        .filter_map(|service| Some((service, world.health(&service.id)?)))
+        .map(|(service, health)| {
+            let returned = returned.get(&service.id).map(|back| returned_of(back, now));
+            (health.state, StatusService { returned, ..row(&world, service, health) })
+        })
+        .collect();
+    services.sort_by(|(a_state, a), (b_state, b)| {
+        (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
+    });
+    let mut status = StatusOutput {
+        cluster: session.name.clone(),
+        nodes: Vec::new(),
+        services: services.into_iter().map(|(_, row)| row).collect(),
+        unreadable: world.unreadable().collect(),
+        databases: databases::managed(&world),
+        degraded: world.degradation().map(|limit| StatusDegradation {
+            state: limit.label().to_owned(),
+            text: limit.describe(offset()),
+            hint: limit.hint(),
+        }),
+    };
+    let mut found = node_conditions::read(&session, &mut world).await;
+    let read_at = session.cluster.docker.clock().now();
+    let mut nodes: Vec<&Node> = world.nodes.values().collect();
+    nodes.sort_by_key(|node| (&node.hostname, &node.id));
+    let mut conditions = Vec::new();
+    for node in nodes {
+        let own = found.remove(&node.id).unwrap_or_default();
+        conditions.extend(own.iter().map(|one| clean(&format!("{}: {}", node.hostname, one.describe(read_at)))));
+        status.nodes.push(StatusNode {
+            hostname: node.hostname.clone(),
+            role: node.role.to_string(),
+            state: node.state.to_string(),
+            availability: node.availability.to_string(),
+            conditions: own.iter().map(StatusCondition::from).collect(),
+        });
+    }
     if json {
         session.out.json(&status);
     } else {
         text(&session.out, &status, &conditions, now);
-        hint_at_returned(&session, &status);
-        unfinished(&session, &world, only);
+        hints(&session, &status, &world, only);
     }
     let trouble = world.services.values().filter(|service| is_shown(service));
     let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());
@@ -58,8 +93,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, json: bool) 
     Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
 }
 
-/// Prints what can be done about each service that has again what was rolled back.
-fn hint_at_returned(session: &Session, status: &StatusOutput) {
+/// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.
+fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let cluster = session.option();
     for service in status.services.iter().filter(|service| service.returned.is_some()) {
         let (name, group) = (quoted(&service.name), quoted(&service.group));
@@ -73,11 +108,6 @@ fn hint_at_returned(session: &Session, status: &StatusOutput) {
         let keep = format!("keep it with `pinnace apply {group} --drift=accept{cluster}`");
         session.out.note(&clean(&format!("{name} has again what was rolled back: {undo}, or {keep}")));
     }
-}
-
-/// Prints which changes are unfinished.
-fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
-    let cluster = session.option();
     for entry in world.unfinished() {
         let (id, labels) = (&entry.slot.change, &entry.slot.labels);
         if only.is_none_or(|only| labels.group == only.to_string()) {
@@ -85,65 +115,6 @@ fn unfinished(session: &Session, world: &World, only: Option<&GroupKey>) {
                 format!("a change of {} is {}: see `pinnace resume {id}{cluster}`", labels.group, entry.outcome());
             session.out.note(&clean(&text));
         }
-    }
-}
-
-fn nodes_by_name(world: &World) -> Vec<&Node> {
-    let mut nodes: Vec<&Node> = world.nodes.values().collect();
-    nodes.sort_by_key(|node| (&node.hostname, &node.id));
-    nodes
-}
-
-/// Adds the conditions of the nodes to a status document; returns them as lines for people.
-async fn add_conditions(session: &Session, world: &mut World, status: &mut StatusOutput) -> Vec<String> {
-    let found = node_conditions::read(session, world).await;
-    let now = session.cluster.docker.clock().now();
-    let mut lines = Vec::new();
-    for (node, row) in nodes_by_name(world).into_iter().zip(&mut status.nodes) {
-        let conditions = found.get(&node.id).map(Vec::as_slice).unwrap_or_default();
-        row.conditions = conditions.iter().map(StatusCondition::from).collect();
-        let line = |condition: &NodeCondition| clean(&format!("{}: {}", node.hostname, condition.describe(now)));
-        lines.extend(conditions.iter().map(line));
-    }
-    lines
-}
-
-/// Creates the status document of a cluster.
-fn status(
-    cluster: &str,
-    world: &World,
-    is_shown: impl Fn(&Service) -> bool,
-    (returned, now): (&BTreeMap<ServiceId, Returned>, Time),
-) -> StatusOutput {
-    let node = |node: &Node| StatusNode {
-        hostname: node.hostname.clone(),
-        role: node.role.to_string(),
-        state: node.state.to_string(),
-        availability: node.availability.to_string(),
-        conditions: Vec::new(),
-    };
-    let shown = world.services.values().filter(|service| is_shown(service));
-    let mut services: Vec<(HealthState, StatusService)> = shown
-        .filter_map(|service| Some((service, world.health(&service.id)?)))
-        .map(|(service, health)| {
-            let returned = returned.get(&service.id).map(|back| returned_of(back, now));
-            (health.state, StatusService { returned, ..row(world, service, health) })
-        })
-        .collect();
-    services.sort_by(|(a_state, a), (b_state, b)| {
-        (a_state, &a.group, &a.member, &a.name).cmp(&(b_state, &b.group, &b.member, &b.name))
-    });
-    StatusOutput {
-        cluster: cluster.to_owned(),
-        nodes: nodes_by_name(world).into_iter().map(node).collect(),
-        services: services.into_iter().map(|(_, row)| row).collect(),
-        unreadable: world.unreadable().collect(),
-        databases: databases::managed(world),
-        degraded: world.degradation().map(|limit| StatusDegradation {
-            state: limit.label().to_owned(),
-            text: limit.describe(offset()),
-            hint: limit.hint(),
-        }),
     }
 }
 

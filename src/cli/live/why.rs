@@ -41,14 +41,22 @@ pub async fn run(cli: &CliContext, target: &str, json: bool) -> Result<Exit, Fai
         },
     };
     let is_named = matches!(scope, Scope::Service(_)) || world.members(&group).count() == 1;
-    let is_pending = |world: &World, service: &Service| waits_for_placement(world, &service.id);
     let services = world.members(&group).filter(|service| scope.holds(service));
     let services: Vec<Service> = services
-        .filter(|service| is_named || is_pending(&world, service) || health_check::suspect(&world, service).is_some())
+        .filter(|one| is_named || waits_for_placement(&world, &one.id) || health_check::suspect(&world, one).is_some())
         .cloned()
         .collect();
-    for service in services.iter().filter(|service| is_pending(&world, service)).cloned().collect::<Vec<_>>() {
-        learn_target(&session, &mut world, &group, &service).await?;
+    for service in
+        services.iter().filter(|service| waits_for_placement(&world, &service.id)).cloned().collect::<Vec<_>>()
+    {
+        // A journal that cannot be read costs only the remedy of a rollback.
+        for _ in 0..ROUNDS {
+            let TargetSearch::Needs(wants) = way_back(&world, &Facts::default(), &group, &service) else { break };
+            if session.need_journal(&mut world).await.is_err() {
+                break;
+            }
+            session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
+        }
         // Without their names, networks are named by their ids.
         let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
@@ -115,23 +123,6 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
     }
     let is_weaker = !report.short.is_empty() || !report.on_one_node.is_empty();
     Ok(if is_weaker { Exit::Trouble } else { Exit::Done })
-}
-
-/// Reads what the rollback target of a service depends on. A journal that cannot be read costs only that remedy.
-async fn learn_target(
-    session: &Session,
-    world: &mut World,
-    group: &GroupKey,
-    service: &Service,
-) -> Result<(), Failure> {
-    for _ in 0..ROUNDS {
-        let TargetSearch::Needs(wants) = way_back(world, &Facts::default(), group, service) else { break };
-        if session.need_journal(world).await.is_err() {
-            break;
-        }
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-    }
-    Ok(())
 }
 
 fn text(out: &Out, world: &World, service: &Service, found: &PlacementDiagnosis) {

@@ -66,7 +66,8 @@ async fn follow(
     mut printer: TimelinePrinter,
     goes_on: fn(&TimelinePrinter) -> bool,
 ) -> Result<Exit, Failure> {
-    if let Some(folder) = session.state.as_deref().filter(|_| session.own_guard().read_only().is_none())
+    if session.own_guard().read_only().is_none()
+        && let Some(folder) = &session.state
         && let Err(cause) = check_room(folder)
     {
         let folder = folder.display();

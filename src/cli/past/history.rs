@@ -11,16 +11,14 @@ use crate::out::{self, Out};
 use pinnace_core::history::{TimelineEntry, external_events, timeline};
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::local_log::{LoggedChange, SlotPresence, fold};
-use pinnace_core::journal::{ChangeEntry, ExternalDeploy, GroupHistory, StepState};
+use pinnace_core::journal::{ChangeEntry, GroupHistory, StepState};
 use pinnace_core::plan::{ImageStep, Scope, SpecImage, Step};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::world::{Observation, World};
 use pinnace_core::swarm::{GroupKey, GroupKind, selector};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
-use pinnace_core::wire::v1::{
-    ExternalDeployEntry, HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit,
-};
+use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryExternalEvent, HistoryOutput, HistoryUnit};
 
 /// The most warnings about one log: a damaged file can have one for each line.
 const WARNINGS: usize = 5;
@@ -34,7 +32,13 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     let only = what.map(|name| selector::target(&world, name)).transpose()?;
     let scope = only.as_ref().map(|(group, scope)| (group, scope));
     read_timeline(&session, &mut world, scope).await?;
-    let seen = seen(&session, &mut world, only.as_ref()).await?;
+    let mut external = Vec::new();
+    if let Some((group, scope)) = scope {
+        let wants = [FactQuery::ExternalDeploys(group.clone())].into();
+        session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
+        let seen = world.history(group).sightings().filter(|seen| scope.names(&seen.member, &seen.service));
+        external.extend(seen.map(|seen| record::to_wire(group, seen)));
+    }
     let service = match &only {
         Some((group, Scope::Service(name))) => Some((group, name)),
         // A single service is a group on its own.
@@ -55,7 +59,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         changes: entries.iter().filter_map(TimelineEntry::change).map(change).collect(),
         events: events.collect(),
         local_only: here,
-        external: seen,
+        external,
         candidates: candidates.images(),
         revisions: candidates.revisions(),
     };
@@ -69,7 +73,8 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     Ok(Exit::Done)
 }
 
-/// Reads the records of the changes in a scope, and adds what happened without pinnace.
+/// Reads the records of the changes in a scope, and adds what happened without pinnace: what this machine saw earlier, and
+/// what the swarm shows now, which is logged unless nothing may be written.
 pub async fn read_timeline(
     session: &Session,
     world: &mut World,
@@ -79,13 +84,6 @@ pub async fn read_timeline(
     let unread = entries.iter().filter_map(TimelineEntry::change).filter(|change| change.record.is_none());
     let missing = unread.map(|change| FactQuery::Record(change.slot.change.clone())).collect();
     session.cluster.learn(&missing, world, &mut Facts::default()).await?;
-    happened(session, world).await;
-    Ok(())
-}
-
-/// Adds what happened without pinnace: what this machine saw earlier, and what the swarm shows now, which is logged
-/// unless nothing may be written.
-async fn happened(session: &Session, world: &mut World) {
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     let now = cluster.docker.clock().now();
     let warn = |error: &dyn Display| session.out.note(&format!("warning: {error}"));
@@ -100,21 +98,9 @@ async fn happened(session: &Session, world: &mut World) {
     {
         warn(&error);
     }
+    Ok(())
 }
 
-/// Returns the recorded external deploys; empty unless a group is named.
-async fn seen(
-    session: &Session,
-    world: &mut World,
-    only: Option<&(GroupKey, Scope)>,
-) -> Result<Vec<ExternalDeployEntry>, Failure> {
-    let Some((group, scope)) = only else { return Ok(Vec::new()) };
-    session.cluster.learn(&[FactQuery::ExternalDeploys(group.clone())].into(), world, &mut Facts::default()).await?;
-    let of = |seen: &&ExternalDeploy| scope.names(&seen.member, &seen.service);
-    Ok(world.history(group).sightings().filter(of).map(|sighting| record::to_wire(group, sighting)).collect())
-}
-
-/// Converts an entry of the journal for output.
 pub fn change(entry: &ChangeEntry) -> HistoryChange {
     let labels = &entry.slot.labels;
     let units = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
@@ -134,7 +120,6 @@ pub fn change(entry: &ChangeEntry) -> HistoryChange {
     }
 }
 
-/// Converts a step of a change for output.
 fn unit(step: &Step, state: StepState) -> HistoryUnit {
     let (value_before, value_after) = step.plain_values().map(|values| (values.from, values.to)).unzip();
     let of = step.service();

@@ -8,7 +8,6 @@ use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
-use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_engine::execute::StartRefusal;
@@ -29,7 +28,13 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     let by = session.cluster.docker.process().operator();
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
     for (group, scope) in groups {
-        learn(&session, &mut world, &group).await?;
+        for _ in 0..ROUNDS {
+            let wants = queries(&world, &group);
+            if wants.is_empty() {
+                break;
+            }
+            session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
+        }
         let (mut found, mut unstable) = fresh(&world, &group, session.cluster.docker.clock().now(), settled, &by);
         found.retain(|seen| scope.names(&seen.member, &seen.service));
         unstable.retain(|name| world.members(&group).any(|service| service.name == *name && scope.holds(service)));
@@ -50,21 +55,20 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     }
     if json {
         session.out.json(&report);
-    } else {
-        text(&session, &report);
+        return Ok(Exit::Done);
+    }
+    let rows = report.recorded.iter().map(|one| {
+        vec!["recorded".to_owned(), one.group.clone(), one.service.clone(), out::short(&one.image), one.node.clone()]
+    });
+    session.out.table(&rows.collect::<Vec<_>>());
+    if report.recorded.is_empty() {
+        session.out.line("nothing to record: the history already has every stable image");
+    }
+    if !report.unstable.is_empty() {
+        let names = report.unstable.join(", ");
+        session.out.note(&format!("not recorded, because not healthy for long enough: {names}"));
     }
     Ok(Exit::Done)
-}
-
-async fn learn(session: &Session, world: &mut World, group: &GroupKey) -> Result<(), Failure> {
-    for _ in 0..ROUNDS {
-        let wants = queries(world, group);
-        if wants.is_empty() {
-            break;
-        }
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-    }
-    Ok(())
 }
 
 pub fn to_wire(group: &GroupKey, sighting: &ExternalDeploy) -> ExternalDeployEntry {
@@ -77,19 +81,5 @@ pub fn to_wire(group: &GroupKey, sighting: &ExternalDeploy) -> ExternalDeployEnt
         digest: sighting.digest.clone(),
         at: sighting.at,
         by: sighting.by.clone(),
-    }
-}
-
-fn text(session: &Session, report: &ExternalDeployReport) {
-    let rows = report.recorded.iter().map(|one| {
-        vec!["recorded".to_owned(), one.group.clone(), one.service.clone(), out::short(&one.image), one.node.clone()]
-    });
-    session.out.table(&rows.collect::<Vec<_>>());
-    if report.recorded.is_empty() {
-        session.out.line("nothing to record: the history already has every stable image");
-    }
-    if !report.unstable.is_empty() {
-        let names = report.unstable.join(", ");
-        session.out.note(&format!("not recorded, because not healthy for long enough: {names}"));
     }
 }

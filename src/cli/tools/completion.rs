@@ -222,7 +222,9 @@ impl<'t> TypedImage<'t> {
 pub async fn words(typed: &str, docker: Docker) -> Option<Vec<String>> {
     let TypedImage { member, repository } = TypedImage::read(typed);
     let found: Vec<String> = if let Some(repository) = repository {
-        tags(repository, docker).await?.iter().map(|tag| format!("{repository}:{tag}")).collect()
+        let image = ImageRef::parse(repository).ok()?;
+        let tags = Cluster::new(docker, operator_credentials()).tags(image.repository()).await;
+        tags.known()?.names.iter().map(|tag| format!("{repository}:{tag}")).collect()
     } else {
         let services = docker.services(None).await.ok()?;
         let images = services.iter().filter_map(|service| ImageRef::parse(service.image()).ok());
@@ -230,11 +232,6 @@ pub async fn words(typed: &str, docker: Docker) -> Option<Vec<String>> {
         names.into_iter().collect()
     };
     Some(found.iter().map(|word| format!("{member}{word}")).filter(|word| word.starts_with(typed)).collect())
-}
-
-async fn tags(repository: &str, docker: Docker) -> Option<Vec<String>> {
-    let image = ImageRef::parse(repository).ok()?;
-    Some(Cluster::new(docker, operator_credentials()).tags(image.repository()).await.known()?.names.clone())
 }
 
 #[cfg(test)]

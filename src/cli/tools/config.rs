@@ -5,7 +5,6 @@ use std::io::Write as _;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::cli::args::{CommonArgs, ConfigVerb};
 use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
@@ -13,21 +12,13 @@ use crate::cli::{Exit, Failure, usage};
 use pinnace_core::settings::ClusterSettings;
 use pinnace_core::text::sanitize::clean;
 use pinnace_engine::version_manifest::CacheFolder;
-use pinnace_tui::config::{Action, CONFIG_TEMPLATE, Keymap};
-
-pub fn run(cli: &CliContext, verb: ConfigVerb, json: bool) -> Result<Exit, Failure> {
-    match verb {
-        ConfigVerb::Init => init(cli, json),
-        ConfigVerb::Check => check(cli, json),
-        ConfigVerb::Path => path(cli, json),
-    }
-}
+use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
 
 fn no_home() -> Failure {
     usage("no configuration folder is known: HOME is not set", "set HOME, or name a file with `--config`")
 }
 
-fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let shown = file.display();
     if cli.common.read_only {
@@ -52,7 +43,7 @@ fn init(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let endpoint = |one: &ClusterSettings| {
@@ -96,7 +87,7 @@ fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
+pub fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let file = config_file(&cli.common).ok_or_else(no_home)?;
     let folder = config_folder().ok_or_else(no_home)?;
     if json {
@@ -130,7 +121,16 @@ struct KeyOutput {
 
 /// Prints the keys of a keymap.
 pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let keymap = keymap(&cli.common, name)?;
+    let (config, _) = settings(&cli.common)?;
+    let keymap = if let Some(name) = name {
+        let keymaps = config.keymaps();
+        let names: Vec<String> = keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();
+        let found = keymaps.into_iter().find(|keymap| keymap.name() == name);
+        found
+            .ok_or_else(|| usage(format!("unknown keymap `{name}`"), format!("choose one of: {}", names.join(", "))))?
+    } else {
+        config.keymap
+    };
     let table = keymap.table().into_iter().map(|row| KeyOutput {
         action: Action::name(row.action),
         keys: row.keys,
@@ -147,13 +147,4 @@ pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Fa
     );
     cli.out.table(&rows);
     Ok(Exit::Done)
-}
-
-fn keymap(common: &CommonArgs, name: Option<&str>) -> Result<Keymap, Failure> {
-    let (config, _) = settings(common)?;
-    let Some(name) = name else { return Ok(config.keymap) };
-    let keymaps = config.keymaps();
-    let names: Vec<String> = keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();
-    let found = keymaps.into_iter().find(|keymap| keymap.name() == name);
-    found.ok_or_else(|| usage(format!("unknown keymap `{name}`"), format!("choose one of: {}", names.join(", "))))
 }

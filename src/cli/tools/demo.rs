@@ -80,17 +80,13 @@ fn cluster(name: &str, sim: &Arc<Sim>, read_only: bool) -> Result<Cluster, Failu
 fn sweep(temporary: &Path) {
     let entries = std::fs::read_dir(temporary).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {
-        if is_left_over(&path) {
+        let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        let pid = name.strip_prefix(FOLDER).and_then(|rest| rest.split('-').next()?.parse::<i32>().ok());
+        let pid = pid.and_then(rustix::process::Pid::from_raw);
+        if pid.is_some_and(|pid| matches!(rustix::process::test_kill_process(pid), Err(rustix::io::Errno::SRCH))) {
             let _ = std::fs::remove_dir_all(&path);
         }
     }
-}
-
-fn is_left_over(path: &Path) -> bool {
-    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    let pid = name.strip_prefix(FOLDER).and_then(|rest| rest.split('-').next()?.parse::<i32>().ok());
-    let pid = pid.and_then(rustix::process::Pid::from_raw);
-    pid.is_some_and(|pid| matches!(rustix::process::test_kill_process(pid), Err(rustix::io::Errno::SRCH)))
 }
 
 #[cfg(test)]
