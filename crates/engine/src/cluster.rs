@@ -119,18 +119,17 @@ impl Cluster {
         let make = || async {
             // If the engine does not answer, only the loopback networks count as insecure. TLS is then used for
             // everything outside of this machine, which is the safe side.
-            let (swarm, insecure, mirrors, proxies) = match self.docker.info().await {
+            let (swarm, mut insecure, mirrors, proxies) = match self.docker.info().await {
                 Ok(info) => (info.engine.swarm, info.engine.insecure, info.mirrors, Some(info.proxies)),
                 Err(_) => (String::new(), LOCAL.map(str::to_owned).to_vec(), Vec::new(), None),
             };
-            let mut policy = {
-                // The same private address can be another registry in another swarm.
-                let with_tls = self.state.as_ref().filter(|_| !swarm.is_empty());
-                let with_tls = with_tls.map(|folder| folder.join(format!("{}.https-registries", safe_name(&swarm))));
-                let cache = self.state.as_ref().map(|folder| folder.join("image-cache"));
-                ConnectionPolicy::of_cluster(insecure, &self.registries.settings, with_tls, cache)
-                    .with_mirrors(&mirrors)
-            };
+            insecure.extend(self.registries.settings.plain_http.iter().cloned());
+            // The same private address can be another registry in another swarm.
+            let folder = if swarm.is_empty() { None } else { self.state.as_ref() };
+            let with_tls = folder.map(|folder| folder.join(format!("{}.https-registries", safe_name(&swarm))));
+            let cache = self.state.as_ref().map(|folder| folder.join("image-cache"));
+            let mut policy =
+                ConnectionPolicy { insecure, with_tls, cache, ..ConnectionPolicy::from_env() }.with_mirrors(&mirrors);
             // Another machine's proxy may be out of reach from here.
             if let (Some(proxies), crate::docker::EngineAddress::Unix(_)) = (proxies, &self.docker.endpoint().host) {
                 policy.proxies = policy.proxies.or(proxies);

@@ -37,10 +37,8 @@ pub fn private_folder(path: &Path) -> io::Result<()> {
     if link.is_symlink() && link.uid() != rustix::process::geteuid().as_raw() {
         return Err(io::Error::other("it is a symbolic link of another user"));
     }
-    let mut rights = fs::metadata(path)?.permissions();
-    if rights.mode() & 0o077 != 0 {
-        rights.set_mode(0o700);
-        fs::set_permissions(path, rights)?;
+    if fs::metadata(path)?.mode() & 0o077 != 0 {
+        fs::set_permissions(path, fs::Permissions::from_mode(0o700))?;
     }
     Ok(())
 }
@@ -58,10 +56,8 @@ pub fn check_room(folder: &Path) -> io::Result<()> {
 /// to that. Neither a symbolic link nor a pipe is opened.
 pub fn private_file(path: &Path) -> io::Result<File> {
     let file = plain(OpenOptions::new().read(true).append(true).create(true).mode(0o600), path)?;
-    let mut rights = file.metadata()?.permissions();
-    if rights.mode() & 0o077 != 0 {
-        rights.set_mode(0o600);
-        file.set_permissions(rights)?;
+    if file.metadata()?.mode() & 0o077 != 0 {
+        file.set_permissions(fs::Permissions::from_mode(0o600))?;
     }
     Ok(file)
 }

@@ -58,22 +58,17 @@ impl Cluster {
     }
 
     async fn probe_at_node(&self, probe: &Probe, container: &Container, nodes: &[Node]) -> Option<ProbeAnswer> {
+        if !self.docker.shares_network() {
+            return None;
+        }
         let in_host_network = (container.addresses.is_empty() && container.has_networks()).then_some(probe.port);
-        let port = container
-            .host_port(probe.port)
-            .or(probe.published)
-            .or(in_host_network)
-            .filter(|_| self.docker.shares_network())?;
+        let port = container.host_port(probe.port).or(probe.published).or(in_host_network)?;
         let host = &nodes.iter().find(|node| node.id == container.node)?.address;
         let answer = match &probe.path {
-            Some(path) => self
-                .docker
-                .port_client(None)
-                .ok()?
-                .call(&(base_url(false, host, port) + path), None, PATIENCE)
-                .await
-                .ok()
-                .map(|(status, _)| ProbeAnswer::Status(status)),
+            Some(path) => {
+                let (client, url) = (self.docker.port_client(None).ok()?, base_url(false, host, port) + path);
+                client.call(&url, None, PATIENCE).await.ok().map(|(status, _)| ProbeAnswer::Status(status))
+            }
             None => self.docker.connects(host, port, PATIENCE).await.then_some(ProbeAnswer::Connects),
         };
         Some(answer.unwrap_or(ProbeAnswer::Silent))
@@ -106,14 +101,10 @@ impl Cluster {
                 ProbeAnswer::Status,
             ))
         };
-        let why = || {
-            format!(
-                "its job does not run with `probe_image` {}: {}",
-                clean(&image),
-                clean(output.lines().last().unwrap_or("no output"))
-            )
-        };
-        addresses.iter().map(answer).collect::<Option<_>>().ok_or_else(why)
+        addresses.iter().map(answer).collect::<Option<_>>().ok_or_else(|| {
+            let last = clean(output.lines().last().unwrap_or("no output"));
+            format!("its job does not run with `probe_image` {}: {last}", clean(&image))
+        })
     }
 
     /// Compares the new tasks of a held step with the old ones, without any side effect; `answers` are those of a probe.

@@ -229,29 +229,23 @@ impl CredentialStore {
             }
             cached.clone()
         };
-        cached.answer.get_or_init(|| self.look_up(config, host, &source)).await.clone()
-    }
-
-    async fn look_up(
-        &self,
-        config: &DockerCredentialConfig,
-        host: &str,
-        source: &CredentialLocation,
-    ) -> CredentialResult {
-        let entry = || {
-            let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
-            entry.map_err(|why| CredentialError {
-                cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
-                hint: format!("run `docker login {host}` again, or press `L` in the console"),
-            })
+        let look_up = || async {
+            let entry = || {
+                let entry = source.entry.as_ref().map_or(Ok(None), |key| config.entry(key));
+                entry.map_err(|why| CredentialError {
+                    cause: format!("the credentials for {host} in Docker's `config.json` cannot be read: {why}"),
+                    hint: format!("run `docker login {host}` again, or press `L` in the console"),
+                })
+            };
+            let Some(name) = &source.helper else { return entry() };
+            match helper::ask(name, key_of(host), self.0.path.as_deref()).await {
+                Ok(None) => entry(),
+                Ok(found) => Ok(found),
+                // An entry in `auths` is still used if the store fails.
+                Err(error) => entry().ok().flatten().map_or(Err(error), |secret| Ok(Some(secret))),
+            }
         };
-        let Some(name) = &source.helper else { return entry() };
-        match helper::ask(name, key_of(host), self.0.path.as_deref()).await {
-            Ok(None) => entry(),
-            Ok(found) => Ok(found),
-            // An entry in `auths` is still used if the store fails.
-            Err(error) => entry().ok().flatten().map_or(Err(error), |secret| Ok(Some(secret))),
-        }
+        cached.answer.get_or_init(look_up).await.clone()
     }
 }
 

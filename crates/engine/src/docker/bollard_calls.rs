@@ -7,7 +7,6 @@
 //! a whole list, and 10,000 tasks take 30 MB instead of 4.
 
 use bollard::BollardRequest;
-use bytes::Bytes;
 use http::header::HeaderValue;
 use http::{Request, Uri};
 use http_body_util::{BodyExt as _, Full};
@@ -109,7 +108,15 @@ impl Docker {
         let transport = move |request: BollardRequest| {
             let (http, prefix, auth) = (http.clone(), prefix.clone(), auth.clone());
             async move {
-                let request = mended(request, &prefix, auth).await?;
+                let (mut head, body) = request.into_parts();
+                let path = head.uri.path_and_query().map_or("/", |path| path.as_str());
+                head.uri = format!("{prefix}{path}").parse::<Uri>().map_err(http::Error::from)?;
+                head.headers.remove("x-registry-auth");
+                if let Some(auth) = auth {
+                    head.headers.insert("x-registry-auth", auth);
+                }
+                let body = body.collect().await.map_err(std::io::Error::other)?.to_bytes();
+                let request = Request::from_parts(head, Full::new(body));
                 http.send(request).await.map_err(|error| bollard::errors::Error::from(std::io::Error::other(error)))
             }
         };
@@ -121,23 +128,6 @@ impl Docker {
         )
         .map_err(|error| DockerError::bad(what, error))
     }
-}
-
-/// Adds the engine's API version to the path, and replaces the credentials by an encoding that the engine can read.
-async fn mended(
-    request: BollardRequest,
-    prefix: &str,
-    auth: Option<HeaderValue>,
-) -> Result<Request<Full<Bytes>>, bollard::errors::Error> {
-    let (mut head, body) = request.into_parts();
-    let path = head.uri.path_and_query().map_or("/", |path| path.as_str());
-    head.uri = format!("{prefix}{path}").parse::<Uri>().map_err(http::Error::from)?;
-    head.headers.remove("x-registry-auth");
-    if let Some(auth) = auth {
-        head.headers.insert("x-registry-auth", auth);
-    }
-    let body = body.collect().await.map_err(std::io::Error::other)?.to_bytes();
-    Ok(Request::from_parts(head, Full::new(body)))
 }
 
 /// Limits the time of a whole bollard call: bollard's own limit covers the head only, not the body.

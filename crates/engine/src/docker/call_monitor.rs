@@ -9,15 +9,10 @@ use pinnace_core::swarm::world::{AnswerTimes, CallHealth, FailedWrite};
 use pinnace_core::time::Time;
 
 /// What the calls of all clones of a client showed.
+#[derive(Default)]
 pub(super) struct CallMonitor {
     times: Mutex<AnswerTimes>,
     health: watch::Sender<CallHealth>,
-}
-
-impl Default for CallMonitor {
-    fn default() -> Self {
-        Self { times: Mutex::default(), health: watch::Sender::new(CallHealth::default()) }
-    }
 }
 
 impl CallMonitor {

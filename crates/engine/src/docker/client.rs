@@ -1,7 +1,7 @@
 //! The engine client: the engine's own API version in every path, a limit on every call, and no writes in read-only
 //! mode.
 
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +20,7 @@ use super::http_client::{EngineCallLimits, HttpClient};
 use super::managers::{Manager, Managers};
 use crate::clock::Clock;
 use crate::http::HttpResponse;
+use crate::lock;
 use crate::process::Process;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::world::CallHealth;
@@ -55,7 +56,7 @@ struct DockerInner {
     /// The clock of the swarm's leader.
     offset: LeaderClock,
     calls: CallMonitor,
-    api: RwLock<Option<String>>,
+    api: Mutex<Option<String>>,
 }
 
 impl std::fmt::Debug for Docker {
@@ -86,7 +87,7 @@ impl Docker {
     ) -> Result<Self, DockerError> {
         let addresses: Vec<&EngineAddress> = std::iter::once(&endpoint.host).chain(others).collect();
         let managers = Managers::new(&addresses, headers)?;
-        let (offset, calls, api) = (LeaderClock::default(), CallMonitor::default(), RwLock::new(None));
+        let (offset, calls, api) = (LeaderClock::default(), CallMonitor::default(), Mutex::new(None));
         let inner = Arc::new(DockerInner { endpoint, managers, read_only, offset, calls, api });
         Ok(Self { inner, process: Arc::new(Process::real(Clock::Machine)) })
     }
@@ -128,7 +129,6 @@ impl Docker {
         self.inner.offset.hear(written, self.clock().now());
     }
 
-    /// Follows what the calls show.
     pub(crate) fn call_health(&self) -> watch::Receiver<CallHealth> {
         self.inner.calls.follow()
     }
@@ -156,9 +156,7 @@ impl Docker {
     /// A fault if the engine does not answer, or if the other side is not a Docker Engine.
     pub async fn ping(&self) -> Result<Ping, DockerError> {
         let ping = self.inner.managers.choose(|manager| self.admit(manager)).await?;
-        if let Ok(mut known) = self.inner.api.write() {
-            *known = Some(ping.api.clone());
-        }
+        *lock(&self.inner.api) = Some(ping.api.clone());
         if let Some(theirs) = ping.date {
             self.inner.offset.learn(theirs, self.clock().now());
         }
@@ -167,14 +165,6 @@ impl Docker {
 
     /// Pings a manager, and checks that it is one of the right swarm.
     async fn admit(&self, manager: &Manager) -> Result<Ping, DockerError> {
-        let ping = self.ping_manager(manager).await?;
-        if self.inner.managers.need_check() {
-            self.inner.managers.check(manager, &self.info_of(manager, &ping.api).await?)?;
-        }
-        Ok(ping)
-    }
-
-    async fn ping_manager(&self, manager: &Manager) -> Result<Ping, DockerError> {
         let what = "asking the engine for its version";
         let request = build(what, Method::GET, &format!("{}/_ping", manager.base), Bytes::new(), &[])?;
         let answer = manager.http.call(what, request, READ).await?;
@@ -191,29 +181,29 @@ impl Docker {
         if is_older(&api, OLDEST_API) {
             return Err(DockerError::TooOld { address: manager.address.clone(), api });
         }
+        if self.inner.managers.need_check() {
+            let what = "reading the engine's info";
+            let request = build(what, Method::GET, &format!("{}/v{api}/info", manager.base), Bytes::new(), &[])?;
+            let body = self.good(what, manager.http.call(what, request, READ).await?)?;
+            let info = serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
+            self.inner.managers.check(manager, &info)?;
+        }
         let date = header("date").and_then(|date| DateTimeParser::new().parse_timestamp(date).ok());
         Ok(Ping { api, date: date.map(|at| SwarmTime::from_millis(at.as_millisecond())) })
-    }
-
-    async fn info_of(&self, manager: &Manager, api: &str) -> Result<serde_json::Value, DockerError> {
-        let what = "reading the engine's info";
-        let request = build(what, Method::GET, &format!("{}/v{api}/info", manager.base), Bytes::new(), &[])?;
-        let body = self.good(what, manager.http.call(what, request, READ).await?)?;
-        serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))
     }
 
     /// Leaves the manager in use after a fault that another one may not have; the next call chooses again.
     fn leave_manager(&self, used: usize, fault: &DockerError) -> bool {
         let has_others = self.inner.managers.leave(used, fault);
-        if has_others && let Ok(mut known) = self.inner.api.write() {
-            *known = None;
+        if has_others {
+            *lock(&self.inner.api) = None;
         }
         has_others
     }
 
     /// Returns the engine's own API version; it is requested once.
     pub async fn api(&self) -> Result<String, DockerError> {
-        let known = self.inner.api.read().ok().and_then(|api| api.clone());
+        let known = lock(&self.inner.api).clone();
         match known {
             Some(api) => Ok(api),
             None => Ok(self.ping().await?.api),
@@ -239,11 +229,7 @@ impl Docker {
     /// pings: a write at a lower version than the engine's own would silently drop what the version does not know.
     pub(super) fn notice_api(&self, headers: &http::HeaderMap) {
         let Some(told) = headers.get("api-version").and_then(|api| api.to_str().ok()) else { return };
-        if let Ok(mut known) = self.inner.api.write()
-            && known.as_ref().is_some_and(|known| known != told)
-        {
-            *known = None;
-        }
+        lock(&self.inner.api).take_if(|known| known != told);
     }
 
     /// Sends a GET and parses the answer as JSON; an error status is a fault.

@@ -123,7 +123,7 @@ impl Docker {
                 })?;
                 let Some(part) = frame.data_ref() else { continue };
                 splitter.take(part, |entry| {
-                    match serde_json::from_slice(entry).ok().and_then(|raw| self.stored(raw)) {
+                    match serde_json::from_slice(entry).ok().and_then(|raw| config(raw, self.clock_offset())) {
                         Some(config) => found.extend(read(config)),
                         None => odd += 1,
                     }
@@ -145,7 +145,7 @@ impl Docker {
         let what = "reading a config of the journal";
         let body = self.get_bytes(what, &format!("/configs/{}", encoded(id_or_name))).await?;
         let raw: &RawValue = serde_json::from_slice(&body).map_err(|error| DockerError::bad(what, error))?;
-        self.stored(raw).ok_or_else(|| DockerError::bad(what, "it is not a config"))
+        config(raw, self.clock_offset()).ok_or_else(|| DockerError::bad(what, "it is not a config"))
     }
 
     /// Returns whether a secret or a config exists, by its id. The body of the answer is not read: a config's has its data.
@@ -170,11 +170,6 @@ impl Docker {
             Err(DockerError::Http { status: 404, message, .. }) if message.contains("No such image") => Ok(false),
             Err(fault) => Err(fault),
         }
-    }
-
-    /// Reads a config, with its times on this machine's clock.
-    fn stored(&self, raw: &RawValue) -> Option<ConfigObject> {
-        config(raw, self.clock_offset())
     }
 
     /// Creates a config and returns its id. Data is 1 to 1,023,999 bytes, names up to 64 of `[a-zA-Z0-9-_.]`.

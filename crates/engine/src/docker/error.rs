@@ -3,6 +3,7 @@
 use std::io;
 use std::time::Duration;
 
+use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 
 /// The API version of Docker 20.10. Older engines do not count the running tasks of a service in their lists
@@ -122,11 +123,11 @@ impl DockerError {
         }
     }
 
-    /// Returns what is wrong with a certificate, if that is why the connection failed.
-    fn certificate_problem(&self) -> Option<CertificateProblem<'_>> {
+    /// Returns what is wrong with a certificate and the hint, if that is why the connection failed.
+    fn certificate_problem(&self) -> Option<Problem> {
         let (Self::Unreachable { address, why, .. } | Self::Broken { address, why, .. }) = self else { return None };
         let &(_, statement, hint) = PROBLEMS.iter().find(|(text, ..)| why.contains(text))?;
-        Some(CertificateProblem { address, statement, hint })
+        Some(Problem { why: format!("{address} cannot be used: {statement}"), hint: hint.to_owned() })
     }
 
     fn says(&self, text: &str) -> bool {
@@ -185,25 +186,13 @@ impl DockerError {
         if self.is_no_leader() || self.is_out_of_sequence() {
             return false;
         }
-        match self {
-            Self::ReadOnly { .. } => true,
-            Self::Http { status, .. } => matches!(status, 400..=407 | 409..=428 | 430..=499 | 501),
-            Self::Endpoint { .. }
-            | Self::Unreachable { .. }
-            | Self::Broken { .. }
-            | Self::Timeout { .. }
-            | Self::BadAnswer { .. }
-            | Self::NotAnEngine { .. }
-            | Self::TooOld { .. }
-            | Self::JournalEntry { .. }
-            | Self::Disk { .. } => false,
-        }
+        matches!(self, Self::ReadOnly { .. } | Self::Http { status: 400..=407 | 409..=428 | 430..=499 | 501, .. })
     }
 
     /// Describes the problem: known states of an engine in our words, anything else as the fault's text.
     pub fn why(&self) -> String {
-        if let Some(CertificateProblem { address, statement, .. }) = self.certificate_problem() {
-            return format!("{address} cannot be used: {statement}");
+        if let Some(problem) = self.certificate_problem() {
+            return problem.why;
         }
         let why = if self.is_not_manager() {
             "this engine is a worker of its swarm; only managers can show and change it"
@@ -232,7 +221,7 @@ impl DockerError {
     pub fn hint(&self) -> String {
         let hint = match self {
             Self::Endpoint { hint, .. } => hint,
-            _ if let Some(problem) = self.certificate_problem() => problem.hint,
+            _ if let Some(problem) = self.certificate_problem() => return problem.hint,
             Self::Unreachable { why, address, .. } | Self::Broken { why, address, .. }
                 if let Some(hint) = ssh_hint(why, address) =>
             {
@@ -247,51 +236,40 @@ impl DockerError {
             Self::BadAnswer { .. } => "update pinnace, or report this answer: it is not as the engine's API defines it",
             Self::NotAnEngine { .. } => "check the address and its port: another program listens there",
             Self::TooOld { .. } => "update the engine to Docker 20.10 or newer, or connect to a newer manager",
-            Self::Http { .. } => self.http_hint(),
+            Self::Http { .. } if self.is_not_manager() => {
+                "connect to a manager of this swarm, or promote this node: docker node promote"
+            }
+            Self::Http { .. } if self.is_not_in_swarm() => {
+                "connect to a swarm manager, or create a swarm here: docker swarm init"
+            }
+            Self::Http { .. } if self.is_locked() => "unlock it on its host: docker swarm unlock",
+            Self::Http { .. } if self.lost_leader_now() => "wait: that takes a few seconds, and pinnace tries again",
+            Self::Http { .. } if self.is_unsupported_api() => "update pinnace: the engine is newer",
+            Self::Http { .. } if self.is_no_leader() => {
+                "ask another manager; if none has a leader, start managers until more than half of them run"
+            }
+            Self::Http { .. } if self.is_out_of_sequence() => {
+                "the object changed in the meantime; refresh and try again"
+            }
+            Self::Http { .. } if self.says("DeadlineExceeded") || self.says("deadline exceeded") => {
+                "check the managers: an election, or one is unreachable; refresh before you try again"
+            }
+            Self::Http { status: 401 | 403, .. } if self.says("/configs") => {
+                "allow this call in the proxy or plugin before the engine, or use `--journal disk`: only this machine then has the journal"
+            }
+            Self::Http { status: 401 | 403, .. } => {
+                "allow this call in the proxy or authorization plugin before the engine"
+            }
+            Self::Http { status: 404, .. } => "refresh: the object does not exist, or no longer exists",
+            Self::Http { status: 409, .. } => "the name already exists; refresh and try again",
+            Self::Http { status: 400..500, .. } => "read the message: the engine refused the request",
+            Self::Http { .. } => "read the engine's log on its host (journalctl -u docker)",
         };
         hint.to_owned()
-    }
-
-    fn http_hint(&self) -> &'static str {
-        if self.is_not_manager() {
-            "connect to a manager of this swarm, or promote this node: docker node promote"
-        } else if self.is_not_in_swarm() {
-            "connect to a swarm manager, or create a swarm here: docker swarm init"
-        } else if self.is_locked() {
-            "unlock it on its host: docker swarm unlock"
-        } else if self.lost_leader_now() {
-            "wait: that takes a few seconds, and pinnace tries again"
-        } else if self.is_unsupported_api() {
-            "update pinnace: the engine is newer"
-        } else if self.is_no_leader() {
-            "ask another manager; if none has a leader, start managers until more than half of them run"
-        } else if self.is_out_of_sequence() {
-            "the object changed in the meantime; refresh and try again"
-        } else if self.says("DeadlineExceeded") || self.says("deadline exceeded") {
-            "check the managers: an election, or one is unreachable; refresh before you try again"
-        } else {
-            match self.status() {
-                Some(401 | 403) if self.says("/configs") => {
-                    "allow this call in the proxy or plugin before the engine, or use `--journal disk`: only this machine then has the journal"
-                }
-                Some(401 | 403) => "allow this call in the proxy or authorization plugin before the engine",
-                Some(404) => "refresh: the object does not exist, or no longer exists",
-                Some(409) => "the name already exists; refresh and try again",
-                Some(400..500) => "read the message: the engine refused the request",
-                _ => "read the engine's log on its host (journalctl -u docker)",
-            }
-        }
     }
 }
 
 // Certificates that engine or client refuse: the problem in few words, and the advice.
-
-struct CertificateProblem<'a> {
-    address: &'a str,
-    /// What is wrong with whose certificate.
-    statement: &'static str,
-    hint: &'static str,
-}
 
 const RENEW: &str = "renew the certificate on the engine's host, or correct this machine's clock if it is wrong";
 const REPLACE: &str =

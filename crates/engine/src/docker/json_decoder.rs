@@ -162,6 +162,7 @@ impl ServiceJson<'_> {
         let compared = previous.as_mut().and_then(|previous| compared(&mut spec, previous, &previous_differs));
         let edited = compared.as_ref().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
         let previous_template = edited.map(|specs| specs.previous.text.clone());
+        let health_check = health_check(&spec);
         Some(Service {
             id: self.id.as_str().into(),
             name: Some(text(&spec, "/Name")).filter(|name| !name.is_empty())?,
@@ -186,8 +187,9 @@ impl ServiceJson<'_> {
             restart: word::<RestartCondition>(&spec, "/TaskTemplate/RestartPolicy/Condition", "any"),
             restart_delay: nanos(&spec, "/TaskTemplate/RestartPolicy/Delay").unwrap_or(Duration::from_secs(5)),
             stop_grace: nanos(&spec, "/TaskTemplate/ContainerSpec/StopGracePeriod").unwrap_or(Duration::from_secs(10)),
-            health_start: health_start(&spec),
-            health_check: health_check(&spec),
+            health_start: matches!(health_check, HealthCheck::Defined { .. })
+                .then(|| nanos(&spec, "/TaskTemplate/ContainerSpec/Healthcheck/StartPeriod").unwrap_or_default()),
+            health_check,
             exclusive: has_host_port(&spec) || writable(&spec).next().is_some(),
             storage: storage(&spec),
             names: Box::new(spec_names(&spec)),
@@ -279,18 +281,10 @@ pub(super) fn policy(spec: &Value) -> UpdatePolicy {
     let Some(config) = spec.get("UpdateConfig").filter(|config| config.is_object()) else {
         return UpdatePolicy { rollback, ..UpdatePolicy::default() };
     };
-    UpdatePolicy {
-        parallelism: number(config, "/Parallelism").unwrap_or(0),
-        delay: nanos(config, "/Delay").unwrap_or_default(),
-        on_failure: word::<FailureAction>(config, "/FailureAction", "pause"),
-        monitor: nanos(config, "/Monitor")
-            .filter(|monitor| !monitor.is_zero())
-            .unwrap_or_else(|| UpdatePolicy::default().monitor),
-        rollback,
-        max_failure_ratio: config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0),
-        start_first: text(config, "/Order") == "start-first",
-        explicit: true,
-    }
+    // Both policies have these members, with the same defaults.
+    let RollbackPolicy { parallelism, delay, on_failure, monitor, start_first } = rollback_policy(config);
+    let max_failure_ratio = config.get("MaxFailureRatio").and_then(Value::as_f64).unwrap_or(0.0);
+    UpdatePolicy { parallelism, delay, on_failure, monitor, rollback, max_failure_ratio, start_first, explicit: true }
 }
 
 fn rollback_policy(config: &Value) -> RollbackPolicy {
@@ -305,20 +299,11 @@ fn rollback_policy(config: &Value) -> RollbackPolicy {
     }
 }
 
-fn health_start(spec: &Value) -> Option<Duration> {
-    let check = member(spec, "/TaskTemplate/ContainerSpec/Healthcheck").filter(|check| check.is_object())?;
-    (!disables_health_check(spec)).then(|| nanos(check, "/StartPeriod").unwrap_or_default())
-}
-
-fn disables_health_check(spec: &Value) -> bool {
-    list(spec, "/TaskTemplate/ContainerSpec/Healthcheck/Test").first().and_then(Value::as_str) == Some("NONE")
-}
-
 fn health_check(spec: &Value) -> HealthCheck {
     let Some(check) = member(spec, "/TaskTemplate/ContainerSpec/Healthcheck").filter(|check| check.is_object()) else {
         return HealthCheck::Inherited;
     };
-    if disables_health_check(spec) {
+    if list(check, "/Test").first().and_then(Value::as_str) == Some("NONE") {
         return HealthCheck::Disabled;
     }
     // Zero stands for the engine's default.
@@ -413,15 +398,14 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
 fn port(port: &Value) -> String {
     let published = number(port, "/PublishedPort").filter(|number| *number > 0);
     let published = published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
-    let protocol = Some(text(port, "/Protocol")).filter(|protocol| !protocol.is_empty());
+    let protocol: String = word(port, "/Protocol", "tcp");
     let host = if text(port, "/PublishMode") == "host" { " (host)" } else { "" };
     let target = number(port, "/TargetPort").unwrap_or(0);
-    format!("{published}:{target}/{}{host}", protocol.as_deref().unwrap_or("tcp"))
+    format!("{published}:{target}/{protocol}{host}")
 }
 
 fn mount(mount: &Value) -> String {
-    let source = Some(text(mount, "/Source")).filter(|source| !source.is_empty());
-    let source = source.unwrap_or_else(|| text(mount, "/Type"));
+    let source: String = word(mount, "/Source", &text(mount, "/Type"));
     format!("{source}:{}{}", text(mount, "/Target"), if flag(mount, "/ReadOnly") { ":ro" } else { "" })
 }
 

@@ -136,11 +136,8 @@ impl Docker {
         let filters = filters(&[("service", &[now.service.id.as_str()])]);
         let tasks: Option<Vec<TaskJson>> = self.get("reading the tasks", &format!("/tasks?{filters}")).await?;
         // Tasks have no ports or labels of the service.
-        let of_tasks = tasks
-            .into_iter()
-            .flatten()
-            .filter(|_| copy.outer.is_none())
-            .map(|task| spec_fields::with_template(task.spec));
+        let tasks = if copy.outer.is_none() { tasks.unwrap_or_default() } else { Vec::new() };
+        let of_tasks = tasks.into_iter().map(|task| spec_fields::with_template(task.spec));
         let ranked = of_tasks.chain([now.spec.clone()]).chain(now.previous_spec()).filter_map(|spec| {
             let content = content(&spec);
             let rank = (copy.text.as_ref() == Some(&content.text), spec.pointer(IMAGE).is_some_and(|own| own == image));

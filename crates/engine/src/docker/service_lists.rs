@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use serde_json::value::RawValue;
 
 use super::client::{filters, strs};
 use super::read::{entries, listing, readable};
@@ -55,7 +54,8 @@ impl Docker {
 
     /// Lists services like [`Docker::services`], and counts those that cannot be understood.
     pub(crate) async fn list_services(&self, ids: Option<&[ServiceId]>) -> Result<ApiListing<Service>, DockerError> {
-        let mut list = listing(SERVICES, &self.get_services(ids).await?, |raw| self.read_service(raw))?;
+        let (body, offset) = (self.get_services(ids).await?, self.clock_offset());
+        let mut list = listing(SERVICES, &body, |raw| json_decoder::service(raw, offset))?;
         list.items.retain(|service| !is_job(service));
         Ok(list)
     }
@@ -67,11 +67,6 @@ impl Docker {
             Some(ids) => format!("/services?status=true&{}", filters(&[("id", &strs(ids))])),
         };
         self.get_bytes(SERVICES, &path).await
-    }
-
-    /// Reads an entry of it; `None` if it is unreadable.
-    fn read_service(&self, raw: &RawValue) -> Option<Service> {
-        json_decoder::service(raw, self.clock_offset())
     }
 
     /// Lists all services or those with these ids like [`Docker::list_services`], and leaves out those that are known.
@@ -88,7 +83,7 @@ impl Docker {
         let mut entries: Vec<_> =
             entries(SERVICES, &body)?.into_iter().map(|raw| (hash_of((raw.get(), offset)), raw)).collect();
         entries.retain(|(hash, _)| known.get(hash).is_none_or(|id| !ids.insert(id.clone())));
-        let read = in_halves(&entries, |(_, raw)| self.read_service(raw));
+        let read = in_halves(&entries, |(_, raw)| json_decoder::service(raw, offset));
         for ((hash, _), service) in entries.iter().zip(&read) {
             fresh
                 .extend(service.as_ref().filter(|service| !is_job(service)).map(|service| (*hash, service.id.clone())));

@@ -58,38 +58,19 @@ fn splice_one(text: &str, path: &str, from: Option<&Value>, to: Option<&Value>) 
     let (range, new) = match (at, to) {
         (None, None) => return Ok(text.to_owned()),
         (Some(at), Some(to)) => (span(text, members.0[at].1), to.to_string()),
-        (None, Some(to)) => insertion(text, start, &members, &key, to),
-        (Some(at), None) => (removal(text, start, &members, at), String::new()),
+        (None, Some(to)) => {
+            let (end, comma) = members.0.last().map_or((start + 1, ""), |(_, last)| (span(text, last).end, ","));
+            (end..end, format!("{comma}{}:{to}", Value::from(key)))
+        }
+        // A member goes with one comma: the first with that behind it, any other with that before it.
+        (Some(0), None) => {
+            let end = span(text, members.0[0].1).end;
+            let comma = if members.0.len() > 1 { text[end..].find(',').map_or(0, |comma| comma + 1) } else { 0 };
+            (start + 1..end + comma, String::new())
+        }
+        (Some(at), None) => (span(text, members.0[at - 1].1).end..span(text, members.0[at].1).end, String::new()),
     };
     Ok([&text[..range.start], &new, &text[range.end..]].concat())
-}
-
-/// Returns the insertion of a new member after the last one: the range to replace, and the text.
-fn insertion(
-    text: &str,
-    start: usize,
-    members: &ObjectMembers<'_>,
-    key: &str,
-    to: &Value,
-) -> (std::ops::Range<usize>, String) {
-    let member = format!("{}:{to}", Value::from(key));
-    match members.0.last() {
-        Some((_, last)) => {
-            let end = span(text, last).end;
-            (end..end, format!(",{member}"))
-        }
-        None => (start + 1..start + 1, member),
-    }
-}
-
-/// Returns the range to remove with a member: its own text and one comma.
-fn removal(text: &str, start: usize, members: &ObjectMembers<'_>, at: usize) -> std::ops::Range<usize> {
-    let own = span(text, members.0[at].1);
-    if at > 0 {
-        return span(text, members.0[at - 1].1).end..own.end;
-    }
-    let comma = if members.0.len() > 1 { text[own.end..].find(',').map_or(0, |comma| comma + 1) } else { 0 };
-    start + 1..own.end + comma
 }
 
 /// Returns the object at a JSON pointer: the offset of its opening brace, and its members.

@@ -221,7 +221,11 @@ impl SshHost {
         let mut command = Command::from(self.ssh("no"));
         command.args(["-o", "BatchMode=yes"]).args(self.target.arguments()).arg(self.target.dial());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-        SshChannel::start(command, turn).map_err(refused)
+        let spawned = CommandWrap::from(command).wrap(ProcessSession).spawn();
+        let mut child = spawned.map_err(|error| refused(missing_program(&error)))?;
+        let pipes = (child.stdin().take(), child.stdout().take());
+        let (Some(to), Some(from)) = pipes else { return Err(refused(io::Error::other("ssh has no pipes"))) };
+        Ok(SshChannel { open: Some(OpenChannel { child, to, from, turn }), has_answered: false, cause: None })
     }
 }
 
@@ -257,14 +261,6 @@ pub(crate) struct SshChannel {
 }
 
 impl SshChannel {
-    fn start(command: Command, turn: OwnedSemaphorePermit) -> io::Result<Self> {
-        let mut child =
-            CommandWrap::from(command).wrap(ProcessSession).spawn().map_err(|error| missing_program(&error))?;
-        let pipes = (child.stdin().take(), child.stdout().take());
-        let (Some(to), Some(from)) = pipes else { return Err(io::Error::other("ssh has no pipes")) };
-        Ok(Self { open: Some(OpenChannel { child, to, from, turn }), has_answered: false, cause: None })
-    }
-
     fn open(&mut self) -> io::Result<&mut OpenChannel> {
         self.open.as_mut().ok_or_else(|| io::ErrorKind::NotConnected.into())
     }
@@ -315,17 +311,14 @@ impl AsyncRead for SshChannel {
             return Poll::Ready(Ok(()));
         }
         let errors = self.open()?.child.stderr().take();
-        let mut cause = async move {
+        let cause = async move {
             let mut text = Vec::new();
             if let Some(errors) = errors {
                 let _ = timeout(LAST_WORDS, errors.take(LONGEST).read_to_end(&mut text)).await;
             }
             io::Error::other(said(&text).unwrap_or_else(|| "ssh ended without an answer of the engine".to_owned()))
-        }
-        .boxed();
-        let polled = cause.poll_unpin(cx);
-        self.cause = Some(cause);
-        polled.map(Err)
+        };
+        self.cause.insert(cause.boxed()).poll_unpin(cx).map(Err)
     }
 }
 

@@ -94,9 +94,6 @@ impl LocalLog {
 
     /// Appends an event; when this returns, the event is on the disk.
     pub async fn append(&self, event: &LocalEvent) -> Result<(), LocalLogError> {
-        if self.read_only {
-            return Err(LocalLogError::ReadOnly(self.path.clone()));
-        }
         let journal = self.clone();
         let line = write_line(event)?;
         self.access(move || journal.write_lines(&mut journal.open_to_write()?, &line)).await
@@ -108,9 +105,6 @@ impl LocalLog {
         &self,
         make: impl FnOnce(&[LocalEvent]) -> Vec<LocalEvent> + Send + 'static,
     ) -> Result<(), LocalLogError> {
-        if self.read_only {
-            return Err(LocalLogError::ReadOnly(self.path.clone()));
-        }
         let journal = self.clone();
         self.access(move || {
             let mut file = journal.open_to_write()?;
@@ -129,6 +123,9 @@ impl LocalLog {
 
     /// Opens the file, makes it if it does not exist, and locks it.
     fn open_to_write(&self) -> Result<File, LocalLogError> {
+        if self.read_only {
+            return Err(LocalLogError::ReadOnly(self.path.clone()));
+        }
         let folder = self.path.parent().unwrap_or(Path::new("."));
         private_folder(folder).map_err(|cause| self.io("make the folder of", cause))?;
         let new = !self.path.exists();
@@ -184,20 +181,16 @@ impl LocalLog {
     }
 
     fn load_now(&self) -> Result<LoadedLog, LocalLogError> {
-        let mut loaded = LoadedLog::default();
         if !self.path.exists() {
-            return Ok(loaded);
+            return Ok(LoadedLog::default());
         }
         let open =
             if self.read_only { plain(File::options().read(true), &self.path) } else { private_file(&self.path) };
         let mut file = open.map_err(|cause| self.io("open", cause))?;
         self.lock(&file, self.read_only)?;
-        if !self.read_only {
-            loaded.warnings.extend(self.mend(&mut file)?);
-        }
-        let read = self.read_events(&mut file)?;
-        loaded.events = read.events;
-        loaded.warnings.extend(read.warnings);
+        let mended = if self.read_only { None } else { self.mend(&mut file)? };
+        let mut loaded = self.read_events(&mut file)?;
+        loaded.warnings.splice(..0, mended);
         Ok(loaded)
     }
 

@@ -124,7 +124,8 @@ impl Journal {
     /// # Errors
     /// Fails if the store cannot be read, or if the record is damaged.
     pub async fn record(&self, change: &ChangeId) -> Result<Option<ChangeRecord>, DockerError> {
-        self.stored_record(change).await?.map_err(|damaged| {
+        let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
+        config.as_ref().map(read_record).transpose().map_err(|damaged| {
             let what = format!("the record of change {change} ({})", damaged.config);
             DockerError::JournalEntry { what, why: damaged.why }
         })
@@ -132,11 +133,8 @@ impl Journal {
 
     /// Observes a change's record: its content, that it does not exist, or that it cannot be read.
     pub(crate) async fn observe_record(&self, change: &ChangeId) -> Result<Observation, DockerError> {
-        let change = change.to_owned();
-        Ok(match self.stored_record(&change).await? {
-            Ok(record) => Observation::Record { change, record: record.map(Box::new) },
-            Err(record) => Observation::UnreadableRecord { change, record },
-        })
+        let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
+        Ok(observed(change.clone(), config.as_ref().map(read_record)))
     }
 
     /// Observes the records of many changes, with one call for up to [`RECORDS_AT_ONCE`] of them.
@@ -151,24 +149,9 @@ impl Journal {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             let read = |config: ConfigObject| Some((config.name.clone(), read_record(&config)));
             let mut found: BTreeMap<_, _> = self.store.named(&names, read).await?.into_iter().collect();
-            seen.extend(changes.iter().zip(names).map(|(change, name)| {
-                let change = change.clone();
-                match found.remove(name) {
-                    Some(Ok(record)) => Observation::Record { change, record: Some(Box::new(record)) },
-                    Some(Err(record)) => Observation::UnreadableRecord { change, record },
-                    None => Observation::Record { change, record: None },
-                }
-            }));
+            seen.extend(changes.iter().zip(names).map(|(change, name)| observed(change.clone(), found.remove(name))));
         }
         Ok(seen)
-    }
-
-    async fn stored_record(
-        &self,
-        change: &ChangeId,
-    ) -> Result<Result<Option<ChangeRecord>, UnreadableRecord>, DockerError> {
-        let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
-        Ok(config.as_ref().map(read_record).transpose())
     }
 
     /// Writes a record. An existing record of that name is the same one, because change ids are never used
@@ -274,6 +257,13 @@ impl Journal {
             }
         }
         Ok(())
+    }
+}
+
+fn observed(change: ChangeId, read: Option<Result<ChangeRecord, UnreadableRecord>>) -> Observation {
+    match read.transpose() {
+        Ok(record) => Observation::Record { change, record: record.map(Box::new) },
+        Err(record) => Observation::UnreadableRecord { change, record },
     }
 }
 

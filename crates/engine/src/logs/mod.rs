@@ -13,11 +13,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use joiner::{LineJoiner, LogLine};
 use repeats::{REPEATED, RepeatFilter};
-use task_directory::{DirectoryUpdate, TaskDirectory};
+use task_directory::TaskDirectory;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget};
+use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget, TaskFilter};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
 use pinnace_core::time::Time;
@@ -84,11 +84,7 @@ pub async fn read_logs(
         (reader.report)(LogNews::Complete);
         results
     };
-    let mut failed = results.into_iter().filter_map(Result::err);
-    match failed.next() {
-        Some(fault) if request.services.len() == 1 => Err(fault),
-        _ => Ok(()),
-    }
+    if request.services.len() == 1 { results.into_iter().collect() } else { Ok(()) }
 }
 
 /// Reads the last lines of a task, within five seconds.
@@ -141,8 +137,11 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     async fn refresh(&self) -> Result<(), DockerError> {
-        let update = DirectoryUpdate::read(self.docker, &self.request.services).await?;
-        self.directory().apply(update);
+        let (services, nodes) =
+            tokio::try_join!(self.docker.services(Some(&self.request.services)), self.docker.nodes())?;
+        let ids: Vec<ServiceId> = services.iter().map(|service| service.id.clone()).collect();
+        let tasks = if ids.is_empty() { Vec::new() } else { self.docker.tasks(TaskFilter::History(&ids)).await? };
+        self.directory().apply(services, tasks, nodes);
         Ok(())
     }
 
@@ -298,12 +297,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     fn set_gap(&self, service: &ServiceId, reason: Option<&str>) {
-        let is_new = {
-            let mut directory = self.directory();
-            let name = directory.service_name(service);
-            directory.set_gap(&name, reason)
-        };
-        if is_new {
+        let name = self.directory().service_name(service);
+        if self.directory().set_gap(&name, reason) {
             self.report_gaps();
         }
     }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::docker::{Docker, DockerError, TaskFilter};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::logs::{LogGap, LoggedTask};
 use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, nodes_by_id};
@@ -22,24 +21,8 @@ pub(super) struct TaskDirectory {
     gaps: BTreeMap<String, String>,
 }
 
-pub(super) struct DirectoryUpdate {
-    services: Vec<Service>,
-    tasks: Vec<Task>,
-    nodes: Vec<Node>,
-}
-
-impl DirectoryUpdate {
-    pub(super) async fn read(docker: &Docker, services: &[ServiceId]) -> Result<Self, DockerError> {
-        let (found, nodes) = tokio::try_join!(docker.services(Some(services)), docker.nodes())?;
-        let ids: Vec<ServiceId> = found.iter().map(|service| service.id.clone()).collect();
-        let tasks = if ids.is_empty() { Vec::new() } else { docker.tasks(TaskFilter::History(&ids)).await? };
-        Ok(Self { services: found, tasks, nodes })
-    }
-}
-
 impl TaskDirectory {
-    pub(super) fn apply(&mut self, update: DirectoryUpdate) {
-        let DirectoryUpdate { services, tasks, nodes } = update;
+    pub(super) fn apply(&mut self, services: Vec<Service>, tasks: Vec<Task>, nodes: Vec<Node>) {
         self.nodes = nodes_by_id(nodes);
         self.services.extend(services.into_iter().map(|service| (service.id.clone(), service)));
         for task in &tasks {
@@ -99,20 +82,14 @@ impl TaskDirectory {
 
     /// Notes what the engine says about nodes whose logs it could not read; returns whether the text names one.
     pub(super) fn read_engine_report(&mut self, text: &str) -> bool {
-        let named: Vec<(String, String)> = self
-            .nodes
-            .values()
-            .filter(|node| text.contains(node.id.as_str()))
-            .map(|node| {
-                let reason = text.split(node.id.as_str()).nth(1).unwrap_or_default();
-                let reason = reason.split([',', ';']).next().unwrap_or_default().trim();
-                (node.hostname.clone(), reason.to_owned())
-            })
-            .collect();
-        for (node, reason) in &named {
-            self.set_gap(node, Some(reason));
+        let mut names_one = false;
+        for node in self.nodes.values() {
+            let Some(reason) = text.split(node.id.as_str()).nth(1) else { continue };
+            let reason = reason.split([',', ';']).next().unwrap_or_default().trim();
+            self.gaps.insert(node.hostname.clone(), reason.to_owned());
+            names_one = true;
         }
-        !named.is_empty()
+        names_one
     }
 
     /// Returns all missing parts.
@@ -130,12 +107,11 @@ impl TaskDirectory {
             if node.state != NodeState::Ready && task.state != TaskState::Running {
                 continue;
             }
-            let suspect = || NodeSuspect {
+            suspects.entry(&node.id).or_insert_with(|| NodeSuspect {
                 node: node.hostname.clone(),
                 state: (node.state != NodeState::Ready).then(|| node.state.as_str().to_owned()),
                 task: (!self.heard.contains(&node.id)).then(|| task.id.clone()),
-            };
-            suspects.entry(&node.id).or_insert_with(suspect);
+            });
         }
         suspects.into_values().collect()
     }

@@ -47,13 +47,6 @@ impl HeartbeatMonitor {
         }
     }
 
-    /// Records all slots of a list.
-    pub(super) fn learn_all(&mut self, slots: &[ChangeSlot]) {
-        for slot in slots {
-            self.learn(slot);
-        }
-    }
-
     /// Returns the time of the next read, if there are slots to read.
     pub(super) fn due(&self) -> Option<Instant> {
         (!self.slots.is_empty()).then_some(self.next)
@@ -91,7 +84,7 @@ impl HeartbeatMonitor {
 }
 
 /// Reads slots one after another.
-pub(super) async fn read_all(journal: Journal, configs: Vec<String>) -> Vec<SlotRead> {
+pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<SlotRead> {
     let clock = journal.clock();
     let mut reads = Vec::new();
     for config in configs {

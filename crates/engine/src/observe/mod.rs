@@ -25,7 +25,6 @@ use pinnace_core::swarm::{GroupKey, Service, Task, TaskState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 
-mod calls;
 mod heartbeat_monitor;
 mod manager_contact;
 mod session;
@@ -75,7 +74,7 @@ pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAt
     loop {
         let began = Instant::now();
         let mut live = false;
-        let ended = Session::new(&cluster, &mut attention, &mut contact, &out).run(&mut live).await;
+        let Err(ended) = Session::new(&cluster, &mut attention, &mut contact, &out).run(&mut live).await;
         if live {
             failures = 0;
         }
@@ -96,8 +95,13 @@ pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAt
         }
         let wait = Duration::from_secs(1 << failures.min(4)).min(Duration::from_secs(10));
         failures = failures.saturating_add(1);
-        if pause(&mut attention, wait).await.is_err() {
-            return;
+        let ask = attention.borrow().ask;
+        tokio::select! {
+            biased;
+            () = sleep(wait) => {}
+            asked = attention.wait_for(|now| now.ask != ask) => if asked.is_err() {
+                return;
+            },
         }
     }
 }
@@ -112,20 +116,6 @@ pub async fn hint(docker: &Docker, fault: &DockerError) -> String {
     match docker.info().await {
         Ok(info) if !info.managers.is_empty() => format!("{hint} (managers: {})", info.managers.join(", ")),
         _ => hint,
-    }
-}
-
-/// Waits before the next attempt to connect, or until an attempt is ordered now; an error if the sender of
-/// `attention` is dropped.
-async fn pause(
-    attention: &mut watch::Receiver<OperatorAttention>,
-    wait: Duration,
-) -> Result<(), watch::error::RecvError> {
-    let ask = attention.borrow().ask;
-    tokio::select! {
-        biased;
-        () = sleep(wait) => Ok(()),
-        asked = attention.wait_for(|now| now.ask != ask) => asked.map(drop),
     }
 }
 
@@ -222,33 +212,27 @@ pub(crate) async fn histories_of(
     docker: &Docker,
     ids: &[ServiceId],
 ) -> Result<BTreeMap<ServiceId, Vec<Task>>, DockerError> {
-    let mut by_service = BTreeMap::new();
-    for slice in ids.chunks(SLICE) {
-        by_service.extend(slice_of_histories(docker, slice).await?);
-    }
-    Ok(by_service)
-}
-
-async fn slice_of_histories(docker: &Docker, ids: &[ServiceId]) -> Result<BTreeMap<ServiceId, Vec<Task>>, DockerError> {
     let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
-    match docker.tasks(TaskFilter::History(ids)).await {
-        Ok(tasks) => {
-            by_service.extend(ids.iter().map(|id| (id.clone(), Vec::new())));
-            for task in tasks {
-                by_service.entry(task.service.clone()).or_default().push(task);
-            }
-        }
-        // The engine looks up every service of the filter, and fails for all if one is missing.
-        Err(fault) if fault.is_not_found() => {
-            for id in ids {
-                match docker.tasks(TaskFilter::History(std::slice::from_ref(id))).await {
-                    Ok(tasks) => drop(by_service.insert(id.clone(), tasks)),
-                    Err(fault) if fault.is_not_found() => {}
-                    Err(fault) => return Err(fault),
+    for ids in ids.chunks(SLICE) {
+        match docker.tasks(TaskFilter::History(ids)).await {
+            Ok(tasks) => {
+                by_service.extend(ids.iter().map(|id| (id.clone(), Vec::new())));
+                for task in tasks {
+                    by_service.entry(task.service.clone()).or_default().push(task);
                 }
             }
+            // The engine looks up every service of the filter, and fails for all if one is missing.
+            Err(fault) if fault.is_not_found() => {
+                for id in ids {
+                    match docker.tasks_of(id).await {
+                        Ok(tasks) => drop(by_service.insert(id.clone(), tasks)),
+                        Err(fault) if fault.is_not_found() => {}
+                        Err(fault) => return Err(fault),
+                    }
+                }
+            }
+            Err(fault) => return Err(fault),
         }
-        Err(fault) => return Err(fault),
     }
     Ok(by_service)
 }

@@ -1,24 +1,27 @@
 //! A session: observation over one connection, with first screen, events and periodic lists.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, TryFutureExt as _};
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::calls::{self, CallKind, CallResult, PendingCall};
-use super::heartbeat_monitor::{HeartbeatMonitor, read_all};
+use super::heartbeat_monitor::{HeartbeatMonitor, SlotRead, read_all};
 use super::manager_contact::ManagerContact;
 use super::task_poll_selector::TaskPollSelector;
-use super::{OperatorAttention, SLICE, SessionEnd, left_running, listed, unreadable};
+use super::{
+    OperatorAttention, SLICE, SessionEnd, cleaned, confirmed_nodes, histories_of, left_running, listed, slots,
+    unreadable,
+};
 use crate::cluster::Cluster;
-use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList};
+use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter};
 use crate::journal::Journal;
-use pinnace_core::journal::SLOT;
+use pinnace_core::journal::{ChangeSlot, SLOT};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
-use pinnace_core::swarm::world::{ApiList, ConnectionState, Observation};
+use pinnace_core::swarm::world::{ApiList, ConnectionState, EngineInfo, Observation};
+use pinnace_core::swarm::{Node, Task};
 
 /// The time for which events are gathered before one call reads all their objects.
 const GATHER: Duration = Duration::from_millis(50);
@@ -28,6 +31,37 @@ const SERVICES: Duration = Duration::from_secs(10);
 const TASKS: Duration = Duration::from_secs(5);
 /// The interval of both lists while the operator is not active.
 const IDLE: Duration = Duration::from_secs(60);
+
+/// The kind of a call; at most one call of each kind is in flight.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum CallKind {
+    Engine,
+    Nodes,
+    Services,
+    Some,
+    Running,
+    OnNode,
+    NodeInView,
+    Histories,
+    Slots,
+    ChangeSlot,
+    Open,
+}
+
+/// The objects that a call read.
+enum CallResult {
+    Engine(EngineInfo),
+    Nodes(ApiListing<Node>),
+    Services(ServiceList),
+    Some { asked: Vec<ServiceId>, found: ServiceList },
+    Running { of: Option<Vec<ServiceId>>, tasks: ApiListing<Task> },
+    OnNode(Vec<Task>),
+    NodeInView { node: NodeId, tasks: Vec<Task> },
+    Histories(BTreeMap<ServiceId, Vec<Task>>),
+    Slots(Vec<ChangeSlot>),
+    ChangeSlot(Box<ChangeSlot>),
+    Open(Vec<SlotRead>),
+}
 
 /// The calls to make next.
 #[derive(Default)]
@@ -48,7 +82,7 @@ pub(super) struct Session<'a, F> {
     out: &'a F,
     notes: TaskPollSelector,
     open: HeartbeatMonitor,
-    calls: FuturesUnordered<BoxFuture<'static, (CallKind, Result<CallResult, DockerError>)>>,
+    calls: FuturesUnordered<BoxFuture<'a, (CallKind, Result<CallResult, DockerError>)>>,
     flying: BTreeSet<CallKind>,
     due: QueuedReads,
     /// The time at which the gathered events are handled.
@@ -106,14 +140,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
     }
 
     /// Observes until something ends the session; sets `live` once events are followed.
-    pub(super) async fn run(mut self, live: &mut bool) -> SessionEnd {
-        match self.observe(live).await {
-            Ok(never) => match never {},
-            Err(ended) => ended,
-        }
-    }
-
-    async fn observe(&mut self, live: &mut bool) -> Result<std::convert::Infallible, SessionEnd> {
+    pub(super) async fn run(mut self, live: &mut bool) -> Result<std::convert::Infallible, SessionEnd> {
         let ping = self.docker.ping().await?;
         // By the engine's clock, so that nothing between the lists and the stream is missed.
         let since = ping.date.map(|at| at.millis() / 1000);
@@ -164,8 +191,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                     self.due.whole.extend(self.journal.is_local().then_some(CallKind::Slots));
                 }
                 if open_at.is_some_and(|open| now >= open) {
-                    let (journal, slots) = (self.journal.clone(), self.open.take());
-                    self.begin(CallKind::Open, Box::pin(async move { Ok(CallResult::Open(read_all(journal, slots).await)) }));
+                    let (journal, slots) = (self.journal, self.open.take());
+                    self.begin(CallKind::Open, async move { Ok(CallResult::Open(read_all(journal, slots).await)) });
                 }
                 if self.gather.is_some_and(|gather| now >= gather) {
                     self.gather = None;
@@ -247,53 +274,73 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
 
     /// Starts the calls that are due, one of each kind at a time.
     fn launch(&mut self) {
-        let due = &mut self.due;
-        let mut starts: Vec<(CallKind, PendingCall)> = Vec::new();
-        let mut start = |kind, call| starts.push((kind, call));
-        let free = |kind| !self.flying.contains(&kind);
-        let docker = || self.docker.clone();
-        let (now, later) = std::mem::take(&mut due.whole).into_iter().partition(|kind| free(*kind));
-        due.whole = later;
-        let now: BTreeSet<CallKind> = now;
-        for kind in now {
-            let call = match kind {
-                CallKind::Engine => calls::engine(docker()),
-                CallKind::Nodes => calls::nodes(docker()),
+        let (docker, journal) = (self.docker, self.journal);
+        for kind in std::mem::take(&mut self.due.whole) {
+            match kind {
+                _ if self.flying.contains(&kind) => drop(self.due.whole.insert(kind)),
+                CallKind::Engine => {
+                    self.begin(kind, async move { Ok(CallResult::Engine(docker.info().await?.engine)) })
+                }
+                CallKind::Nodes => self.begin(kind, confirmed_nodes(docker).map_ok(CallResult::Nodes)),
                 CallKind::Services => {
                     self.is_answering = std::mem::take(&mut self.is_asked);
-                    calls::services(docker(), self.notes.known.clone())
+                    let known = self.notes.known.clone();
+                    self.begin(kind, async move {
+                        docker.list_changed_services(None, &known).await.map(CallResult::Services)
+                    });
                 }
-                CallKind::Slots => calls::all_slots(self.journal.clone()),
-                CallKind::NodeInView => match &self.node {
-                    Some(node) => calls::node_in_view(docker(), node.clone()),
-                    None => continue,
-                },
-                _ => calls::running(docker(), self.notes.slice()),
-            };
-            start(kind, call);
+                CallKind::Slots => self.begin(kind, slots(journal).map_ok(CallResult::Slots)),
+                CallKind::NodeInView => {
+                    let Some(node) = self.node.clone() else { continue };
+                    self.begin(kind, async move {
+                        let tasks = docker.tasks(TaskFilter::On(&node)).await?;
+                        Ok(CallResult::NodeInView { node, tasks })
+                    });
+                }
+                _ => {
+                    let of = self.notes.slice();
+                    self.begin(kind, async move {
+                        let which = of.as_deref().map_or(TaskFilter::Running, TaskFilter::RunningOf);
+                        let tasks = docker.list_tasks(which).await?;
+                        Ok(CallResult::Running { of, tasks })
+                    });
+                }
+            }
         }
-        if free(CallKind::Some) && !due.some.is_empty() {
-            start(CallKind::Some, calls::some(docker(), self.notes.known.clone(), some_of(&mut due.some, SLICE)));
+        if !self.flying.contains(&CallKind::Some) && !self.due.some.is_empty() {
+            let asked: Vec<ServiceId> = std::iter::from_fn(|| self.due.some.pop_first()).take(SLICE).collect();
+            let known = self.notes.known.clone();
+            self.begin(CallKind::Some, async move {
+                let found = docker.list_changed_services(Some(&asked), &known).await?;
+                // One that cannot be understood is not removed.
+                let asked = if found.changed.unreadable == 0 { asked } else { Vec::new() };
+                Ok(CallResult::Some { asked, found })
+            });
         }
-        if free(CallKind::ChangeSlot)
-            && let Some(id) = due.slot.pop_first()
+        if !self.flying.contains(&CallKind::ChangeSlot)
+            && let Some(id) = self.due.slot.pop_first()
         {
-            start(CallKind::ChangeSlot, calls::one_slot(self.journal.clone(), id));
+            self.begin(CallKind::ChangeSlot, async move {
+                let read = journal.slot(&id).await?.map(cleaned);
+                let slot = read.ok_or_else(|| DockerError::bad("reading a slot of the journal", "it is not a slot"))?;
+                Ok(CallResult::ChangeSlot(Box::new(slot)))
+            });
         }
-        if free(CallKind::OnNode)
-            && let Some(id) = due.on_nodes.pop_first()
+        if !self.flying.contains(&CallKind::OnNode)
+            && let Some(id) = self.due.on_nodes.pop_first()
         {
-            start(CallKind::OnNode, calls::on_node(docker(), id));
+            self.begin(
+                CallKind::OnNode,
+                async move { docker.tasks(TaskFilter::On(&id)).await.map(CallResult::OnNode) },
+            );
         }
-        if free(CallKind::Histories) && !due.histories.is_empty() {
-            start(CallKind::Histories, calls::histories(docker(), self.notes.next_histories(&mut due.histories)));
-        }
-        for (kind, call) in starts {
-            self.begin(kind, call);
+        if !self.flying.contains(&CallKind::Histories) && !self.due.histories.is_empty() {
+            let ids = self.notes.next_histories(&mut self.due.histories);
+            self.begin(CallKind::Histories, async move { histories_of(docker, &ids).await.map(CallResult::Histories) });
         }
     }
 
-    fn begin(&mut self, kind: CallKind, call: PendingCall) {
+    fn begin(&mut self, kind: CallKind, call: impl Future<Output = Result<CallResult, DockerError>> + Send + 'a) {
         self.flying.insert(kind);
         self.calls.push(Box::pin(async move { (kind, call.await) }));
     }
@@ -324,20 +371,6 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         Ok(())
     }
 
-    /// Passes the list of all services on.
-    fn pass_on_all(&mut self, ServiceList { ids, changed }: ServiceList) {
-        self.notes.keep_only(&ids);
-        self.due.histories.extend(self.notes.services(&changed.items));
-        let is_later = std::mem::replace(&mut self.painted.1, true);
-        // First, as a service that cannot be understood any more is not removed.
-        (self.out)(Observation::Unreadable(ApiList::Services, changed.unreadable));
-        listed(ids, changed.items, is_later).into_iter().for_each(self.out);
-        if std::mem::take(&mut self.is_answering) {
-            // Whoever asked may have been stopped for hours, and not know whether the connection still stands.
-            (self.out)(Observation::Link(ConnectionState::Live));
-        }
-    }
-
     /// Passes the objects that a call read on as observations, and notes what to read next.
     fn pass_on(&mut self, news: CallResult) {
         let out = self.out;
@@ -354,7 +387,18 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 out(Observation::Nodes(nodes));
                 out(Observation::Unreadable(ApiList::Nodes, unreadable));
             }
-            CallResult::Services(services) => self.pass_on_all(services),
+            CallResult::Services(ServiceList { ids, changed }) => {
+                self.notes.keep_only(&ids);
+                self.due.histories.extend(self.notes.services(&changed.items));
+                let is_later = std::mem::replace(&mut self.painted.1, true);
+                // First, as a service that cannot be understood any more is not removed.
+                out(Observation::Unreadable(ApiList::Services, changed.unreadable));
+                listed(ids, changed.items, is_later).into_iter().for_each(out);
+                if std::mem::take(&mut self.is_answering) {
+                    // Whoever asked may have been stopped for hours, and not know whether the connection still stands.
+                    out(Observation::Link(ConnectionState::Live));
+                }
+            }
             CallResult::Some { asked, found: ServiceList { ids, changed } } => {
                 self.due.histories.extend(self.notes.services(&changed.items));
                 let gone: Vec<_> = asked.into_iter().filter(|id| !ids.contains(id)).collect();
@@ -378,23 +422,16 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 }
             }
             CallResult::Slots(slots) => {
-                self.open.learn_all(&slots);
+                for slot in &slots {
+                    self.open.learn(slot);
+                }
                 out(Observation::Slots(slots));
             }
             CallResult::ChangeSlot(slot) => {
                 self.open.learn(&slot);
                 out(Observation::ChangeSlot(slot));
             }
-            CallResult::Open(reads) => {
-                for seen in self.open.heard(reads, self.docker.process()) {
-                    out(seen);
-                }
-            }
+            CallResult::Open(reads) => self.open.heard(reads, self.docker.process()).into_iter().for_each(out),
         }
     }
-}
-
-/// Takes up to `most` entries out of a set.
-fn some_of(set: &mut BTreeSet<ServiceId>, most: usize) -> Vec<ServiceId> {
-    std::iter::from_fn(|| set.pop_first()).take(most).collect()
 }

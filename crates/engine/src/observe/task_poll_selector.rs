@@ -1,11 +1,10 @@
 //! The observer's memory, which decides which tasks to list. It does no IO, and is small for healthy services.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
 use super::SLICE;
-use crate::docker::KnownServices;
+use crate::docker::{KnownServices, hash_of};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState, UpdateState, candidates};
 use pinnace_core::time::Time;
@@ -171,19 +170,14 @@ impl TaskPollSelector {
     /// without a change. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
     /// cost the managers more the larger it is.
     pub(super) fn running(&mut self, of: Option<&[ServiceId]>, tasks: &[Task]) -> Vec<ServiceId> {
-        let mut by_service: BTreeMap<&ServiceId, Vec<&Task>> = BTreeMap::new();
-        if let Some(of) = of {
-            by_service.extend(of.iter().map(|id| (id, Vec::new())));
-        } else {
-            by_service.extend(self.services.keys().map(|id| (id, Vec::new())));
-        }
+        let listed = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
+        let mut by_service: BTreeMap<&ServiceId, Vec<&Task>> = listed.iter().map(|id| (id, Vec::new())).collect();
         for task in tasks {
             by_service.entry(&task.service).or_default().push(task);
         }
         let mut wanted = Vec::new();
-        let mut looks = Vec::new();
         for (id, tasks) in by_service {
-            let Some(noted) = self.services.get(id) else { continue };
+            let Some(noted) = self.services.get_mut(id) else { continue };
             let now = look(&tasks);
             let newest = tasks.iter().max_by_key(|task| task.created).copied();
             let younger = newest.filter(|newest| match (newest.created, noted.changed) {
@@ -204,14 +198,9 @@ impl TaskPollSelector {
             {
                 wanted.push(id.to_owned());
             }
-            looks.push((id.to_owned(), now, tasks.len() as u64, unread));
-        }
-        for (id, now, count, unread) in looks {
-            if let Some(noted) = self.services.get_mut(&id) {
-                noted.looks = Some(now);
-                noted.tasks = count;
-                noted.newest = unread.or_else(|| noted.newest.take());
-            }
+            noted.looks = Some(now);
+            noted.tasks = tasks.len() as u64;
+            noted.newest = unread.or_else(|| noted.newest.take());
         }
         // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
         let moves = |id: &ServiceId, noted: &TrackedService| {
@@ -300,9 +289,7 @@ fn take_turn(mut waiting: Vec<(&ServiceId, &TrackedService)>, last: &mut Service
 fn look(tasks: &[&Task]) -> u64 {
     let mut tasks: Vec<_> = tasks.iter().map(|task| (&task.id, &task.state, &task.error)).collect();
     tasks.sort();
-    let mut hasher = DefaultHasher::new();
-    tasks.hash(&mut hasher);
-    hasher.finish()
+    hash_of(tasks)
 }
 
 #[cfg(test)]

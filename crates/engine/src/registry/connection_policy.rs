@@ -46,15 +46,8 @@ pub struct RegistrySettings {
 }
 
 impl ConnectionPolicy {
-    /// Builds the policy of a cluster from the registries that its engine declares insecure and the user's settings.
-    pub(crate) fn of_cluster(
-        mut insecure: Vec<String>,
-        settings: &RegistrySettings,
-        with_tls: Option<PathBuf>,
-        cache: Option<PathBuf>,
-    ) -> Self {
-        insecure.extend(settings.plain_http.iter().cloned());
-        Self { insecure, with_tls, cache, proxies: super::Proxies::from_env(), ..Self::default() }
+    pub(crate) fn from_env() -> Self {
+        Self { proxies: super::Proxies::from_env(), ..Self::default() }
     }
 
     /// Adds the engine's mirrors, by their URLs. One below a path is left to the engine.

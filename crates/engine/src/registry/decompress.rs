@@ -29,17 +29,10 @@ const BOMB: &str = "unpacked it exceeds the size limit: it may be a decompressio
 const PIECE: usize = 64 * 1024;
 
 /// The compressed bytes of a layer as a blocking reader, hashed while they are read.
-pub(super) struct HashingReader {
+struct HashingReader {
     from: Receiver<Bytes>,
     piece: Bytes,
     sum: Sha256,
-}
-
-impl HashingReader {
-    /// Reads from this channel; when it is closed, the layer ends.
-    pub fn new(from: Receiver<Bytes>) -> Self {
-        Self { from, piece: Bytes::new(), sum: Sha256::new() }
-    }
 }
 
 impl Read for HashingReader {
@@ -76,13 +69,19 @@ impl<R: Read> Read for LimitedReader<'_, R> {
 /// Adds a layer's entries to the tree and checks the layer's digest. `left` is the number of bytes that may still be
 /// unpacked.
 pub(super) fn unpack(
-    pieces: HashingReader,
+    from: Receiver<Bytes>,
     digest: &Digest,
     tree: &mut FileTree,
     left: &mut u64,
 ) -> Result<(), String> {
-    let mut packed = BufReader::with_capacity(PIECE, pieces);
-    entries(&mut packed, tree, left)?;
+    let mut packed = BufReader::with_capacity(PIECE, HashingReader { from, piece: Bytes::new(), sum: Sha256::new() });
+    let from: Box<dyn Read + '_> = match packed.fill_buf().map_err(|error| cause(&error))? {
+        [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(&mut packed)),
+        // A zstd frame, or a skippable frame (RFC 8878, 3.1).
+        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Box::new(ZstdReader::new(&mut packed)),
+        _ => Box::new(&mut packed),
+    };
+    archive(LimitedReader { from, left }, tree)?;
     // Bytes after the archive count for the digest too.
     io::copy(&mut packed, &mut io::sink()).map_err(|error| cause(&error))?;
     let found = format!("sha256:{}", hex(&packed.into_inner().sum.finalize()));
@@ -91,18 +90,6 @@ pub(super) fn unpack(
     }
     tree.settle();
     Ok(())
-}
-
-fn entries(packed: &mut BufReader<HashingReader>, tree: &mut FileTree, left: &mut u64) -> Result<(), String> {
-    let start = packed.fill_buf().map_err(|error| cause(&error))?;
-    match start {
-        [0x1f, 0x8b, ..] => archive(LimitedReader { from: MultiGzDecoder::new(packed), left }, tree),
-        // A zstd frame, or a skippable frame (RFC 8878, 3.1).
-        [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => {
-            archive(LimitedReader { from: ZstdReader::new(packed), left }, tree)
-        }
-        _ => archive(LimitedReader { from: packed, left }, tree),
-    }
 }
 
 /// A reader over all zstd frames of a stream, in sequence.
@@ -171,10 +158,10 @@ fn archive(from: impl Read, tree: &mut FileTree) -> Result<(), String> {
         let kind = entry.header().entry_type();
         if kind.is_gnu_longname() || kind.is_gnu_longlink() || kind.is_pax_local_extensions() {
             let header = header(&mut entry)?;
-            match () {
-                () if kind.is_pax_local_extensions() => told.pax(&header),
-                () if kind.is_gnu_longname() => told.path = Some(header),
-                () => {}
+            if kind.is_pax_local_extensions() {
+                told.pax(&header);
+            } else if kind.is_gnu_longname() {
+                told.path = Some(header);
             }
             continue;
         }

@@ -53,8 +53,7 @@ impl EngineFallbackResolver {
     {
         let (answer, via) = match registry.look(reference).await {
             Err(LookupError::Unreachable(cause)) => {
-                let unresolved = registry.is_unresolved(reference);
-                self.by_engine(reference, cause, unresolved, distribution).await
+                self.by_engine(reference, cause, registry.is_unresolved(reference), distribution).await
             }
             // The engine has its own address, proxy and mirrors. If it fails too, our own cause says more.
             Err(why @ (LookupError::RateLimited | LookupError::Status { code: 403 | 407, .. })) => {

@@ -62,30 +62,21 @@ impl From<ConnectError> for RegistryConnectError {
 }
 
 fn handshake_error(address: String, error: &io::Error) -> RegistryConnectError {
-    let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
-    match inner {
-        Some(rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => {
-            RegistryConnectError::PlainHttp(address)
-        }
-        Some(other) => {
-            let why = about_certificates(&address, other).unwrap_or_else(|| root(other));
-            RegistryConnectError::Tls(address, why)
-        }
-        None => RegistryConnectError::Tls(address, root(error)),
-    }
-}
-
-/// Says which file is missing, if a certificate is why TLS failed.
-fn about_certificates(host: &str, error: &rustls::Error) -> Option<String> {
     use rustls::AlertDescription::{BadCertificate, CertificateRequired, UnknownCA};
-    let folder = format!("{DOCKER_CERTS}/{host}");
-    match error {
-        rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer) => {
-            Some(format!("its certificate is not signed by a known CA: put the CA into {folder}/ca.crt"))
+    let why = match error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+        Some(rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType)) => {
+            return RegistryConnectError::PlainHttp(address);
         }
-        rustls::Error::AlertReceived(BadCertificate | CertificateRequired | UnknownCA) => Some(wants_certificate(host)),
-        _ => None,
-    }
+        Some(rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer)) => {
+            format!("its certificate is not signed by a known CA: put the CA into {DOCKER_CERTS}/{address}/ca.crt")
+        }
+        Some(rustls::Error::AlertReceived(BadCertificate | CertificateRequired | UnknownCA)) => {
+            wants_certificate(&address)
+        }
+        Some(other) => root(other),
+        None => root(error),
+    };
+    RegistryConnectError::Tls(address, why)
 }
 
 pub(super) fn wants_certificate(host: &str) -> String {

@@ -130,8 +130,9 @@ impl RegistryClientInner {
 
     /// Checks that credentials may go to a server with this scheme: over plain HTTP only to an insecure host that never
     /// accepted TLS.
-    pub(super) async fn check_secrecy(&self, scheme: Option<&str>, authority: &str) -> Result<(), LookupError> {
-        if scheme == Some("https") {
+    pub(super) async fn check_secrecy(&self, uri: &Uri) -> Result<(), LookupError> {
+        let authority = uri.authority().map_or("", |it| it.as_str());
+        if uri.scheme_str() == Some("https") {
             return Ok(());
         }
         let refused = |cause: String, hint: String| Err(LookupError::Credentials { cause, hint });

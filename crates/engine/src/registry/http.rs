@@ -11,7 +11,6 @@ use futures_util::FutureExt as _;
 use http::{HeaderMap, Request, StatusCode, Uri, Version};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper_util::client::legacy::Error as ClientError;
 use hyper_util::client::legacy::connect::Connected;
 use tokio::time::Instant;
 
@@ -120,6 +119,7 @@ impl RegistryHttpClient {
         .map_err(|(fault, _)| fault)
     }
 
+    /// A fault comes with whether the same request may be sent again.
     async fn open_once(&self, request: &Request<Bytes>) -> Result<StreamedResponse, (RegistryHttpError, bool)> {
         let host = request.uri().authority().map_or_else(String::new, ToString::to_string);
         let mut request = request.clone().map(Full::new);
@@ -131,13 +131,17 @@ impl RegistryHttpClient {
         let login = proxy.as_ref().and_then(|proxy| proxy.login.clone());
         request.headers_mut().extend(login.map(|login| (http::header::PROXY_AUTHORIZATION, login)));
         let response = send(&self.client, None, request).await.map_err(|error| {
-            let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
-            match broken(&host, &error) {
-                (RegistryHttpError::Broken(..), again) if has_asked && !lock(&self.versions).contains_key(&host) => {
-                    (RegistryConnectError::Tls(host.clone(), super::error::wants_certificate(&host)).into(), again)
-                }
-                other => other,
+            if let Some(dial) = find::<RegistryConnectError>(&error) {
+                return (RegistryHttpError::Dial(dial.clone()), false);
             }
+            // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
+            let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);
+            let again = is_shared || find::<hyper::Error>(&error).is_some_and(hyper::Error::is_incomplete_message);
+            let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
+            if has_asked && !lock(&self.versions).contains_key(&host) {
+                return (RegistryConnectError::Tls(host.clone(), super::error::wants_certificate(&host)).into(), again);
+            }
+            (RegistryHttpError::Broken(host.clone(), root(&error)), again)
         })?;
         let (head, body) = response.into_parts();
         // Some proxies answer a wrong password with 401, as a registry would.
@@ -146,11 +150,9 @@ impl RegistryHttpClient {
         let is_its_refusal = head.status == StatusCode::UNAUTHORIZED
             && realm.to_lowercase().contains("proxy")
             && !head.headers.contains_key("docker-distribution-api-version");
-        if let Some(proxy) = proxy.filter(|_| is_its_refusal) {
-            return Err((
-                RegistryConnectError::Proxy(format!("the proxy {} refuses its login", proxy.name)).into(),
-                false,
-            ));
+        if is_its_refusal && let Some(proxy) = proxy {
+            let why = format!("the proxy {} refuses its login", proxy.name);
+            return Err((RegistryConnectError::Proxy(why).into(), false));
         }
         lock(&self.versions).insert(host.clone(), head.version);
         Ok(StreamedResponse { status: head.status, headers: head.headers, body, host })
@@ -185,17 +187,6 @@ impl StreamedResponse {
         }
         Ok(HttpResponse { status: self.status, headers: self.headers, body: whole.freeze() })
     }
-}
-
-/// Returns the fault, and whether the same request may be sent again.
-fn broken(host: &str, error: &ClientError) -> (RegistryHttpError, bool) {
-    if let Some(dial) = find::<RegistryConnectError>(error) {
-        return (RegistryHttpError::Dial(dial.clone()), false);
-    }
-    // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
-    let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);
-    let again = is_shared || find::<hyper::Error>(error).is_some_and(hyper::Error::is_incomplete_message);
-    (RegistryHttpError::Broken(host.to_owned(), root(error)), again)
 }
 
 #[derive(Clone)]

@@ -6,10 +6,8 @@ use oci_distribution::manifest::OciImageManifest;
 
 use super::RegistryClientInner;
 use super::image_requests::ManifestAnswer;
-use super::manifest_parser::{Manifest, ParsedImageManifest};
-use pinnace_core::image::registry::{
-    ImageInfo, ImageLayer, IndexEntry, LookupError, Package, PackageList, PlatformPackages,
-};
+use super::manifest_parser::Manifest;
+use pinnace_core::image::registry::{ImageInfo, IndexEntry, LookupError, Package, PackageList, PlatformPackages};
 use pinnace_core::image::{Digest, ImageRef};
 
 /// The maximum depth of nested indexes.
@@ -27,71 +25,46 @@ impl RegistryClientInner {
     }
 
     pub(super) async fn describe(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
-        let (digest, top) = self.top_manifest(image).await?;
-        let mut about = ImageInfo {
-            digest: digest.clone(),
-            media_type: String::new(),
-            entries: Vec::new(),
-            annotations: std::collections::BTreeMap::new(),
-            platform: None,
-            manifest: digest,
-            layers: Vec::new(),
-            config: pinnace_core::image::registry::ImageConfig::default(),
+        let (digest, mut current) = self.top_manifest(image).await?;
+        let (media_type, entries) = match &*current {
+            Manifest::Index(index) => (index.media_type.clone(), index.entries.clone()),
+            Manifest::Image(single) => (single.media_type.clone(), Vec::new()),
+            Manifest::Other => (String::new(), Vec::new()),
         };
-        match &*top {
-            Manifest::Index(index) => {
-                about.media_type.clone_from(&index.media_type);
-                about.entries.clone_from(&index.entries);
-            }
-            Manifest::Image(single) => about.media_type.clone_from(&single.media_type),
-            Manifest::Other => {}
-        }
-        self.descend(image, top, &mut about).await?;
-        Ok(about)
-    }
-
-    /// Follows an index down to the manifest of the image that is described, and fills in its values.
-    async fn descend(&self, image: &ImageRef, top: Arc<Manifest>, about: &mut ImageInfo) -> Result<(), LookupError> {
-        let mut manifest = top;
-        let mut chosen: Option<IndexEntry> = None;
+        let (mut manifest, mut platform, mut annotations) = (digest.clone(), None, std::collections::BTreeMap::new());
         for _ in 0..=DEEP {
-            match &*manifest {
-                Manifest::Image(single) => return self.fill(image, single, chosen, about).await,
+            let single = match &*current {
+                Manifest::Image(single) => single,
                 Manifest::Index(index) => {
-                    about.annotations.extend(index.annotations.clone());
+                    annotations.extend(index.annotations.clone());
                     let entry =
                         index.chosen().ok_or_else(|| LookupError::Other("the index lists no image".to_owned()))?;
-                    about.manifest = entry.digest.clone();
-                    chosen = Some(entry.clone());
-                    let below = self.manifest(image, &entry.digest, ManifestAnswer::NotAsked).await;
-                    manifest = below.map_err(|why| gone(why, "manifest", &entry.digest))?;
+                    (manifest, platform) = (entry.digest.clone(), entry.platform.clone());
+                    let below = self.manifest(image, &manifest, ManifestAnswer::NotAsked).await;
+                    current = below.map_err(|why| gone(why, "manifest", &manifest))?;
+                    continue;
                 }
                 Manifest::Other => {
                     let what = "its manifest has an unsupported type (neither OCI nor Docker schema 2)";
                     return Err(LookupError::Other(what.to_owned()));
                 }
+            };
+            annotations.extend(single.annotations.clone());
+            let (Some(config), Some(mut layers)) = (&single.config, single.layers.clone()) else {
+                return Err(LookupError::Other(
+                    "it has digests other than sha256, which cannot be verified".to_owned(),
+                ));
+            };
+            let read = self.configuration(image, config).await.map_err(|why| gone(why, "configuration", config))?;
+            if layers.len() == read.diff_ids.len() {
+                for (layer, diff_id) in layers.iter_mut().zip(&read.diff_ids) {
+                    layer.diff_id.clone_from(diff_id);
+                }
             }
+            let (platform, config) = (platform.or_else(|| read.platform.clone()), read.config.clone());
+            return Ok(ImageInfo { digest, media_type, entries, annotations, platform, manifest, layers, config });
         }
         Err(LookupError::Other(format!("more than {DEEP} indexes are nested")))
-    }
-
-    async fn fill(
-        &self,
-        image: &ImageRef,
-        single: &ParsedImageManifest,
-        chosen: Option<IndexEntry>,
-        about: &mut ImageInfo,
-    ) -> Result<(), LookupError> {
-        about.annotations.extend(single.annotations.clone());
-        let unknown = || LookupError::Other("it has digests other than sha256, which cannot be verified".to_owned());
-        let config = single.config.as_ref().ok_or_else(unknown)?;
-        let mut layers = single.layers.clone().ok_or_else(unknown)?;
-        let read = self.configuration(image, config).await.map_err(|why| gone(why, "configuration", config))?;
-        unpacked(&mut layers, &read.diff_ids);
-        about.layers = layers;
-        about.config = read.config.clone();
-        about.platform = chosen.and_then(|entry| entry.platform).or_else(|| read.platform.clone());
-        Ok(())
     }
 
     /// Reads the packages of each platform of an image.
@@ -142,15 +115,6 @@ fn gone(why: LookupError, what: &str, digest: &Digest) -> LookupError {
     match why {
         LookupError::NotFound => LookupError::Other(format!("the registry does not have its {what} {digest}")),
         why => why,
-    }
-}
-
-/// Assigns each layer its uncompressed digest, by position; does nothing if the two lists differ in length.
-fn unpacked(layers: &mut [ImageLayer], diff_ids: &[Option<Digest>]) {
-    if layers.len() == diff_ids.len() {
-        for (layer, diff_id) in layers.iter_mut().zip(diff_ids) {
-            layer.diff_id.clone_from(diff_id);
-        }
     }
 }
 

@@ -21,7 +21,7 @@ use super::{RegistryClientInner, auth, image_config, manifest_parser};
 use crate::credentials::RegistryCredential;
 use crate::lock;
 use pinnace_core::image::registry::{LookupError, ResolvedImage};
-use pinnace_core::image::{Digest, ImageRef, Platform};
+use pinnace_core::image::{Digest, ImageRef};
 use pinnace_core::swarm::hex;
 
 /// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
@@ -90,7 +90,14 @@ impl RegistryClientInner {
             }
             Manifest::Image(single) => {
                 fact.size = single.size;
-                fact.platforms = self.platform(image, single).await?.map(|platform| vec![platform]);
+                if let Some(config) = &single.config {
+                    match self.configuration(image, config).await {
+                        Ok(read) => fact.platforms = read.platform.clone().map(|platform| vec![platform]),
+                        // If the config is missing, the platform is unknown; the manifest is still valid.
+                        Err(LookupError::NotFound) => {}
+                        Err(why) => return Err(why),
+                    }
+                }
             }
             Manifest::Other => return Err(manifest_parser::no_manifest(&kind)),
         }
@@ -105,20 +112,6 @@ impl RegistryClientInner {
             (StatusCode::OK, Some(digest)) => Ok(digest),
             (StatusCode::NOT_FOUND | StatusCode::TOO_MANY_REQUESTS, _) => Err(refusal(head.status, &head.body)),
             _ => Ok(self.learn(image).await?.digest),
-        }
-    }
-
-    async fn platform(
-        &self,
-        image: &ImageRef,
-        single: &manifest_parser::ParsedImageManifest,
-    ) -> Result<Option<Platform>, LookupError> {
-        let Some(config) = &single.config else { return Ok(None) };
-        match self.configuration(image, config).await {
-            Ok(read) => Ok(read.platform.clone()),
-            // If the config is missing, the platform is unknown; the manifest is still valid.
-            Err(LookupError::NotFound) => Ok(None),
-            Err(why) => Err(why),
         }
     }
 
@@ -189,9 +182,8 @@ impl RegistryClientInner {
     ) -> Result<HttpResponse, LookupError> {
         let asks_anew = method == Method::HEAD;
         let answer = self.open(image, method, uri, accept).await?.whole(most).await?;
-        let told = allowance(&answer.headers);
         let mut allowances = lock(&self.allowances);
-        match told {
+        match allowance(&answer.headers) {
             Some(told) => drop(allowances.insert(image.host.clone(), told)),
             // The registry no longer reports a limit, so an earlier one does not apply to the present login.
             None if asks_anew => drop(allowances.remove(&image.host)),
@@ -249,12 +241,11 @@ impl RegistryClientInner {
     ) -> Result<StreamedResponse, LookupError> {
         let cell = lock(&self.grants).entry((image.host.clone(), image.path.clone())).or_default().clone();
         let mut grant = cell.lock().await.clone();
-        let authority = uri.authority().map_or("", |it| it.as_str());
         // Two attempts: the token may have expired, and the renewed one may be refused.
         for attempt in 0..2 {
             if grant.shown.is_some() {
                 // The registry may have had HTTPS when this or another request got the grant.
-                self.check_secrecy(uri.scheme_str(), authority).await?;
+                self.check_secrecy(&uri).await?;
             }
             let answer = self.follow(&method, uri.clone(), accept, grant.header.as_ref()).await?;
             if answer.status != StatusCode::UNAUTHORIZED {
@@ -266,18 +257,13 @@ impl RegistryClientInner {
                 grant = self.renew(image, &uri, &cell, grant.turn, challenge).await?;
             }
         }
-        Err(self.turned_away(image, &grant))
-    }
-
-    /// Returns the error for a 401 to a fresh grant; refused basic credentials are remembered.
-    fn turned_away(&self, image: &ImageRef, grant: &RepositoryAuth) -> LookupError {
         let Some(shown) = &grant.shown else {
-            return grant.unread.clone().unwrap_or(LookupError::NoCredentials);
+            return Err(grant.unread.unwrap_or(LookupError::NoCredentials));
         };
         if grant.header.as_ref().is_some_and(|it| it.as_bytes().starts_with(b"Basic")) {
             self.note_refused(image, shown);
         }
-        LookupError::Denied
+        Err(LookupError::Denied)
     }
 
     fn note_refused(&self, image: &ImageRef, secret: &RegistryCredential) {
@@ -304,7 +290,7 @@ impl RegistryClientInner {
         }
         let unread = credential.as_ref().err().cloned().map(LookupError::from);
         if secret.is_some() {
-            self.check_secrecy(uri.scheme_str(), uri.authority().map_or("", |it| it.as_str())).await?;
+            self.check_secrecy(uri).await?;
         }
         let header = match (challenge, secret) {
             (None | Some(Challenge::Basic), Some(RegistryCredential::Basic { user, password })) => {
@@ -313,7 +299,21 @@ impl RegistryClientInner {
             (_, Some(RegistryCredential::Token(token))) => auth::bearer(token.reveal()),
             (Some(Challenge::Bearer { realm, service, scope }), secret) => {
                 let scope = scope.unwrap_or_else(|| format!("repository:{}:pull", image.path));
-                self.token(image, &realm, service.as_deref(), &scope, secret).await
+                let mut request = auth::token_request(&realm, service.as_deref(), &scope, secret)?;
+                if secret.is_some() {
+                    self.check_secrecy(request.uri()).await?;
+                }
+                request.headers_mut().insert(header::USER_AGENT, self.user_agent());
+                let answer = self.http.send(&request, TOKEN).await?;
+                let server = request.uri().authority().map_or("", |it| it.as_str());
+                let token = auth::token_of(&answer, server, secret.is_some());
+                // A 403 concerns this repository only (ghcr.io, GitLab).
+                if let (Err(LookupError::Denied), Some(secret)) = (&token, secret)
+                    && answer.status != StatusCode::FORBIDDEN
+                {
+                    self.note_refused(image, secret);
+                }
+                token
             }
             // The registry wants a password, but the stored secret is a token, which is of no use here.
             (None | Some(Challenge::Basic), Some(_)) => Err(LookupError::Denied),
@@ -326,32 +326,6 @@ impl RegistryClientInner {
         })?;
         *kept = RepositoryAuth { header: Some(header), shown: secret.cloned(), unread, turn: turn + 1 };
         Ok(kept.clone())
-    }
-
-    async fn token(
-        &self,
-        image: &ImageRef,
-        realm: &str,
-        service: Option<&str>,
-        scope: &str,
-        secret: Option<&RegistryCredential>,
-    ) -> Result<HeaderValue, LookupError> {
-        let mut request = auth::token_request(realm, service, scope, secret)?;
-        if secret.is_some() {
-            let server = request.uri().authority().map_or("", |it| it.as_str());
-            self.check_secrecy(request.uri().scheme_str(), server).await?;
-        }
-        request.headers_mut().insert(header::USER_AGENT, self.user_agent());
-        let answer = self.http.send(&request, TOKEN).await.map_err(LookupError::from)?;
-        let server = request.uri().authority().map_or("", |it| it.as_str());
-        let token = auth::token_of(&answer, server, secret.is_some());
-        // A 403 concerns this repository only (ghcr.io, GitLab).
-        if let (Err(LookupError::Denied), Some(secret)) = (&token, secret)
-            && answer.status != StatusCode::FORBIDDEN
-        {
-            self.note_refused(image, secret);
-        }
-        token
     }
 
     /// Sends a request and follows redirects.
@@ -370,7 +344,7 @@ impl RegistryClientInner {
             let is_home = home == (uri.scheme_str() == Some("https"), uri.authority().cloned());
             let mut build = Request::builder().method(method).uri(uri.clone());
             build = build.header(header::ACCEPT, accept).header(header::USER_AGENT, self.user_agent());
-            if let Some(grant) = grant.filter(|_| is_home) {
+            if is_home && let Some(grant) = grant {
                 build = build.header(header::AUTHORIZATION, grant.clone());
             }
             let request = build.body(Bytes::new()).map_err(|error| RegistryHttpError::Request(error.to_string()))?;

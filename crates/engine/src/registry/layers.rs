@@ -7,9 +7,8 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::RegistryClientInner;
-use super::decompress::{HashingReader, unpack};
+use super::decompress::unpack;
 use super::error::{refusal, web_page};
-use super::http::StreamedResponse;
 use super::rootfs::FileTree;
 use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::{FileEntry, ImageInfo, ImageLayer, LayerReadProgress, LookupError};
@@ -108,7 +107,7 @@ impl RegistryClientInner {
         let _turn = self.turn(&image.host).await;
         let uri = self.uri(image, &format!("blobs/{}", layer.digest)).await?;
         let opened = timeout(self.policy.limits.call, self.open(image, Method::GET, uri, "*/*"));
-        let opened = opened.await.map_err(|_| silent(&image.host, self.policy.limits.call))??;
+        let mut opened = opened.await.map_err(|_| silent(&image.host, self.policy.limits.call))??;
         if opened.status != StatusCode::OK {
             let status = opened.status;
             let body = timeout(bounds.silence, opened.whole(REFUSAL)).await;
@@ -120,54 +119,41 @@ impl RegistryClientInner {
         }
         let (to, from) = mpsc::channel(AHEAD);
         let digest = layer.digest.clone();
-        let unpacking = spawn_blocking(move || {
-            let unpacked = unpack(HashingReader::new(from), &digest, &mut work.tree, &mut work.left);
-            unpacked.map(|()| work)
-        });
-        let fed = self.feed(opened, layer, to, bounds, reading, progress).await;
+        let unpacking = spawn_blocking(move || unpack(from, &digest, &mut work.tree, &mut work.left).map(|()| work));
+        // The block owns the sender, so the decompression sees the end of the layer however the download ends.
+        let feed = async move {
+            let before = reading.bytes;
+            let mut told = reading.bytes;
+            let host = opened.host().to_owned();
+            while let Some(piece) =
+                timeout(bounds.silence, opened.chunk()).await.map_err(|_| silent(&host, bounds.silence))??
+            {
+                reading.bytes += piece.len() as u64;
+                if reading.bytes - before > layer.size {
+                    let size = layer.size;
+                    return Err(LookupError::Other(format!("it is longer than the {size} bytes in its manifest")));
+                }
+                if reading.bytes - told >= STEP {
+                    told = reading.bytes;
+                    progress(*reading);
+                }
+                if to.send(piece).await.is_err() {
+                    // The receiver stopped; its own result holds the reason.
+                    return Ok(());
+                }
+            }
+            if reading.bytes - before < layer.size {
+                let (came, size) = (reading.bytes - before, layer.size);
+                return Err(LookupError::Other(format!("it ends after {came} of the {size} bytes in its manifest")));
+            }
+            progress(*reading);
+            Ok(())
+        };
+        let fed = feed.await;
         let unpacked = unpacking.await.map_err(|_| LookupError::Other("pinnace failed to read it".to_owned()))?;
         // A broken download is the cause of the decompression error that follows, so it is reported first.
         fed?;
         unpacked.map_err(|text| LookupError::Other(clean(&text)))
-    }
-
-    /// Passes the chunks on to the decompression, until the layer ends or the receiver stops. The layer must have
-    /// the size that its manifest states.
-    async fn feed(
-        &self,
-        mut opened: StreamedResponse,
-        layer: &ImageLayer,
-        to: mpsc::Sender<bytes::Bytes>,
-        bounds: &LayerLimits,
-        reading: &mut LayerReadProgress,
-        progress: &(impl Fn(LayerReadProgress) + Send + Sync),
-    ) -> Result<(), LookupError> {
-        let before = reading.bytes;
-        let mut told = reading.bytes;
-        let host = opened.host().to_owned();
-        while let Some(piece) =
-            timeout(bounds.silence, opened.chunk()).await.map_err(|_| silent(&host, bounds.silence))??
-        {
-            reading.bytes += piece.len() as u64;
-            if reading.bytes - before > layer.size {
-                let size = layer.size;
-                return Err(LookupError::Other(format!("it is longer than the {size} bytes in its manifest")));
-            }
-            if reading.bytes - told >= STEP {
-                told = reading.bytes;
-                progress(*reading);
-            }
-            if to.send(piece).await.is_err() {
-                // The receiver stopped; its own result holds the reason.
-                return Ok(());
-            }
-        }
-        if reading.bytes - before < layer.size {
-            let (came, size) = (reading.bytes - before, layer.size);
-            return Err(LookupError::Other(format!("it ends after {came} of the {size} bytes in its manifest")));
-        }
-        progress(*reading);
-        Ok(())
     }
 }
 

@@ -95,7 +95,7 @@ pub(super) fn read(body: &[u8]) -> Manifest {
             media_type: media_type(image.media_type, OCI_IMAGE_MEDIA_TYPE),
             config: Digest::parse(&image.config.digest),
             layers: image.layers.iter().map(layer).collect(),
-            size: total(&image.layers),
+            size: image.layers.iter().try_fold(0u64, |sum, layer| sum.checked_add(u64::try_from(layer.size).ok()?)),
             annotations: notes(image.annotations),
         }),
         Err(_) => Manifest::Other,
@@ -145,10 +145,6 @@ fn layer(listed: &OciDescriptor) -> Option<ImageLayer> {
 
 fn notes(annotations: Option<BTreeMap<String, String>>) -> BTreeMap<String, String> {
     annotations.into_iter().flatten().take(MANY).map(|(key, value)| (short(&key), short(&value))).collect()
-}
-
-fn total(layers: &[OciDescriptor]) -> Option<u64> {
-    layers.iter().try_fold(0u64, |sum, layer| sum.checked_add(u64::try_from(layer.size).ok()?))
 }
 
 #[cfg(test)]

@@ -44,17 +44,13 @@ impl RegistryClientInner {
         while let Some(uri) = next.take() {
             // The registry ignores paging and links to the same page again, or it has too many or too slow pages.
             if asked.len() == PAGES || since.elapsed() > LONGEST || !asked.insert(uri.clone()) {
-                tags.cut = true;
-                break;
+                return Ok(Tags { cut: true, ..tags });
             }
             let (page, headers) = match self.page(image, &uri).await {
                 Ok(page) => page,
                 // The names read so far are useful, and marked as incomplete.
                 Err(why) if tags.names.is_empty() => return Err(why),
-                Err(_) => {
-                    tags.cut = true;
-                    break;
-                }
+                Err(_) => return Ok(Tags { cut: true, ..tags }),
             };
             let listed = page.tags.unwrap_or_default();
             let (before, some) = (tags.names.len(), !listed.is_empty());
@@ -69,8 +65,7 @@ impl RegistryClientInner {
             next = after(&uri, &headers, &mut tags.cut);
             if tags.names.len() > NAMES || (some && tags.names.len() == before && next.is_some()) {
                 tags.names.truncate(NAMES);
-                tags.cut = true;
-                break;
+                return Ok(Tags { cut: true, ..tags });
             }
         }
         Ok(tags)
@@ -132,10 +127,7 @@ fn next_of(links: &str) -> Result<Option<String>, ()> {
     }
     while let Some((_, tail)) = rest.split_once('<') {
         let (address, tail) = tail.split_once('>').ok_or(())?;
-        let (params, more) = match tail.find('<') {
-            Some(at) => tail.split_at(at),
-            None => (tail, ""),
-        };
+        let (params, more) = tail.split_at(tail.find('<').unwrap_or(tail.len()));
         let is_next = params.split([';', ',']).any(|param| {
             let (key, value) = param.split_once('=').unwrap_or_default();
             let value = value.trim().trim_matches('"');

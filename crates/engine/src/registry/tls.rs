@@ -66,7 +66,7 @@ impl RegistryTls {
     pub fn of_machine() -> Self {
         let rootless = directories::BaseDirs::new().map(|folders| folders.config_dir().join("docker"));
         let own = rootless.into_iter().chain(EndpointInputs::from_env(None, None).config_dir);
-        let policy = ConnectionPolicy { proxies: super::Proxies::from_env(), ..ConnectionPolicy::default() };
+        let policy = ConnectionPolicy::from_env();
         Self::new(own.map(|folder| folder.join("certs.d")).chain([DOCKER_CERTS.into()])).with_policy(policy)
     }
 

@@ -58,7 +58,7 @@ struct CachedVersionUrl {
     url: String,
     keep: CacheFolder,
     fetch: UrlDownloader,
-    known: Mutex<LastFetch>,
+    known: Mutex<Option<(Result<VersionManifest, String>, Instant)>>,
     forgotten: AtomicBool,
 }
 
@@ -69,12 +69,6 @@ pub struct CacheFolder {
     pub folder: Option<PathBuf>,
     /// Set to only read what is on disk, and write nothing.
     pub read_only: bool,
-}
-
-#[derive(Default)]
-struct LastFetch {
-    answer: Option<Result<VersionManifest, String>>,
-    asked: Option<Instant>,
 }
 
 impl Default for VersionManifestLoader {
@@ -163,7 +157,7 @@ impl CachedVersionUrl {
     async fn get(&self, host: &str) -> Result<VersionManifest, String> {
         let mut known = self.known.lock().await;
         let forgotten = self.forgotten.swap(false, Ordering::Relaxed);
-        if let (Some(answer), Some(asked), false) = (&known.answer, known.asked, forgotten) {
+        if !forgotten && let Some((answer, asked)) = &*known {
             let pause = if answer.is_ok() { AGAIN } else { SOON };
             if asked.elapsed() < pause {
                 return answer.clone();
@@ -171,13 +165,12 @@ impl CachedVersionUrl {
         }
         let answer = match self.fetch(host).await {
             Ok(manifest) => Ok(manifest),
-            Err(why) => match known.answer.take() {
-                Some(Ok(kept)) => Ok(VersionManifest { problem: Some(why), ..kept }),
+            Err(why) => match known.take() {
+                Some((Ok(kept), _)) => Ok(VersionManifest { problem: Some(why), ..kept }),
                 _ => self.kept_on_disk(host, why).await,
             },
         };
-        known.asked = Some(Instant::now());
-        known.answer = Some(answer.clone());
+        *known = Some((answer.clone(), Instant::now()));
         answer
     }
 
@@ -189,7 +182,9 @@ impl CachedVersionUrl {
         let origin = VersionManifestOrigin::Url(self.url.clone());
         let manifest =
             VersionManifest::parse(&text, host, origin, Some(clock::now())).map_err(|error| told(error.to_string()))?;
-        if let Some(path) = self.path().filter(|_| !self.keep.read_only) {
+        if !self.keep.read_only
+            && let Some(path) = self.path()
+        {
             let kept = off_thread(move || {
                 let written = path.parent().map_or(Ok(()), private_folder).and_then(|()| replace(&path, &text));
                 written.map_err(|error| format!("{}: {error}", path.display()))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::{flag, list, member, nanos, number, text};
+use super::{flag, list, member, nanos, number, text, word};
 use pinnace_core::swarm::{EnginePlugin, HostModePort, NodeDescription, Resources, RestartLimit, TaskNeeds};
 
 /// Reads what a node offers to tasks.
@@ -25,8 +25,7 @@ pub(super) fn needs(spec: &Value) -> TaskNeeds {
     let ports = list(spec, "/EndpointSpec/Ports").iter().filter(|port| text(port, "/PublishMode") == "host");
     let ports = ports.filter_map(|port| {
         let number = number(port, "/PublishedPort").filter(|number| *number > 0)?;
-        let protocol = Some(text(port, "/Protocol")).filter(|protocol| !protocol.is_empty());
-        Some(HostModePort { number, protocol: protocol.unwrap_or_else(|| "tcp".to_owned()) })
+        Some(HostModePort { number, protocol: word(port, "/Protocol", "tcp") })
     });
     let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts");
     let of_cluster = mounts.iter().filter(|mount| text(mount, "/Type") == "cluster");

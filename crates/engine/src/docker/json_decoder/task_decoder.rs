@@ -108,6 +108,7 @@ struct ContainerSpec {
 }
 
 /// Reads the tasks of one list, and each template in it once.
+#[derive(Default)]
 pub(in crate::docker) struct TaskDecoder<'a> {
     /// True if the untouched part of the templates is hashed too.
     with_rest: bool,
@@ -153,14 +154,7 @@ impl TaskTemplate {
 impl<'a> TaskDecoder<'a> {
     /// Makes a decoder; with `with_rest`, the untouched part of each template is hashed too.
     pub(in crate::docker) fn new(with_rest: bool, offset: ClockOffset) -> Self {
-        Self {
-            with_rest,
-            offset,
-            templates: HashMap::new(),
-            texts: HashMap::new(),
-            services: HashMap::new(),
-            nodes: HashMap::new(),
-        }
+        Self { with_rest, offset, ..Self::default() }
     }
 
     /// Reads a task; `None` if it is unreadable.
