@@ -7,7 +7,7 @@ use ratatui::text::Line;
 use crate::action::Action;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
+use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line};
 use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{width, wrapped};
 
@@ -133,9 +133,7 @@ impl Help {
         let lines = self.lines(theme);
         let longest = lines.iter().map(Line::width).max().unwrap_or(0);
         let inner = window(frame, area, model, theme, "keys", (longest, lines.len()));
-        for (at, line) in lines.iter().skip(top).enumerate() {
-            draw(frame, inner, at, line);
-        }
+        draw_lines(frame, inner, 0, lines.iter().skip(top));
         note_hidden(frame, inner, model, theme, (top, lines.len()));
     }
 }

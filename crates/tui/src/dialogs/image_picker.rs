@@ -20,7 +20,7 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::clusters::{ClusterId, ClusterState, Clusters};
 use crate::prompts::PinTarget;
-use crate::widgets::line_builder::{draw, select};
+use crate::widgets::line_builder::{draw, draw_lines, select};
 use crate::widgets::line_input::{LineInput, typed};
 use crate::widgets::popup::window;
 use crate::widgets::tag_list::CompletionState;
@@ -233,9 +233,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &The
     }
     let inner = window(frame, area, model, theme, &title, (room, lines.len() + 1));
     draw(frame, inner, 0, &typed(&picker.line, theme, room));
-    for (at, line) in lines.iter().enumerate() {
-        draw(frame, inner, at + 1, line);
-    }
+    draw_lines(frame, inner, 1, &lines);
     if let Some(at) = list.chosen {
         select(frame, inner, at + 1, 1, theme, true);
     }

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use pinnace_core::image::ImageRef;
-use pinnace_core::image::registry::Facts;
 use pinnace_core::text::redacted::Redacted;
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -170,14 +169,15 @@ pub(crate) fn likely(model: &Model, selection: Selection<'_>, listed: Vec<String
     let selected = image.map(|image| image.text);
     let images = selected.into_iter().chain(listed);
     let hosts: Vec<String> = images.filter_map(|text| ImageRef::parse(&text).ok()).map(|image| image.host).collect();
-    let refused = refused(&model.clusters[cluster].facts);
+    let refused: Vec<String> = model.clusters[cluster]
+        .facts
+        .refused()
+        .filter_map(|reference| ImageRef::parse(reference).ok())
+        .map(|image| image.host)
+        .collect();
     let both = hosts.iter().find(|host| refused.contains(host));
     let host = both.or(refused.first()).or(hosts.first()).cloned().unwrap_or_default();
     LoginForm::new(cluster, &host)
-}
-
-fn refused(facts: &Facts) -> Vec<String> {
-    facts.refused().filter_map(|reference| ImageRef::parse(reference).ok()).map(|image| image.host).collect()
 }
 
 /// Edits the active field.

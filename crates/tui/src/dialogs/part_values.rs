@@ -13,7 +13,7 @@ use ratatui::layout::Rect;
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
+use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line, wrapped_lines};
 use crate::widgets::popup::window;
 use crate::wrap::{end, wrapped};
 
@@ -69,10 +69,7 @@ pub(crate) fn view(
         Some(Ok(())) => None,
     };
     if let Some((role, text)) = note {
-        for (row, piece) in wrapped(&text, room).iter().enumerate() {
-            draw(frame, inner, row, &plain_line(theme, room, 0, role, piece));
-        }
-        return;
+        return draw_lines(frame, inner, 0, wrapped_lines(theme, room, 0, role, &text));
     }
     // The first part fits as a whole, above the line that counts the others.
     let most = (height.saturating_sub(3) / 2).max(1);
@@ -105,9 +102,7 @@ pub(crate) fn view(
         let text = format!("parts {} to {} of {}", dialog.top + 1, dialog.top + shown, dialog.parts.len());
         lines.push(plain_line(theme, room, 0, StyleRole::Key, &text));
     }
-    for (row, line) in lines.iter().enumerate() {
-        draw(frame, inner, row, line);
-    }
+    draw_lines(frame, inner, 0, &lines);
 }
 
 /// Wraps a value into `most` lines; the last one says so if there are more.

@@ -79,11 +79,7 @@ pub fn themes(model: &Model) -> PickerState {
 
 /// Scores an item: a match of the name ranks before a match of only the sentence.
 fn score(fuzzy: &mut Fuzzy, item: &PickerItem) -> Option<(bool, u32)> {
-    let action = match &item.pick {
-        PickerChoice::Theme(name) => name,
-        PickerChoice::Nodes(_, action) => action.label(),
-    };
-    let by_name = [item.name.as_str(), action].into_iter().filter_map(|text| fuzzy.score(text)).max();
+    let by_name = fuzzy.score(&item.name);
     by_name.map(|score| (true, score)).or_else(|| fuzzy.score(&item.help).map(|score| (false, score)))
 }
 

@@ -1,5 +1,6 @@
 //! Lines built from parts, in the theme's styles.
 
+use std::borrow::Borrow;
 use std::ops::Range;
 
 use pinnace_core::text::name_list::plural;
@@ -12,7 +13,7 @@ use ratatui::text::{Line, Span};
 
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
-use crate::wrap::{end, left, width};
+use crate::wrap::{end, left, width, wrapped};
 
 /// A line under construction.
 pub struct LineBuilder<'a> {
@@ -30,10 +31,7 @@ impl<'a> LineBuilder<'a> {
 
     /// Appends a text, cut where the line ends.
     pub fn put(&mut self, role: StyleRole, text: &str) -> &mut Self {
-        let text = end(text, self.room.saturating_sub(self.used));
-        self.used += width(&text);
-        self.spans.push(Span::styled(text, self.theme.style(role)));
-        self
+        self.put_styled(self.theme.style(role), text)
     }
 
     /// Appends a text in a style that no role has, cut where the line ends.
@@ -91,6 +89,30 @@ pub(crate) fn plain_line(theme: &Theme, room: usize, indent: usize, role: StyleR
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(indent).put(role, text);
     pen.line()
+}
+
+/// Breaks a text into lines of `room` cells, each after `indent` blanks.
+pub(crate) fn wrapped_lines(
+    theme: &Theme,
+    room: usize,
+    indent: usize,
+    role: StyleRole,
+    text: &str,
+) -> Vec<Line<'static>> {
+    let pieces = wrapped(text, room.saturating_sub(indent));
+    pieces.iter().map(|piece| plain_line(theme, room, indent, role, piece)).collect()
+}
+
+/// Draws lines from the row `first` to the bottom of an area.
+pub(crate) fn draw_lines<'a>(
+    frame: &mut Frame<'_>,
+    area: Rect,
+    first: usize,
+    lines: impl IntoIterator<Item: Borrow<Line<'a>>>,
+) {
+    for (row, line) in (first..usize::from(area.height)).zip(lines) {
+        draw(frame, area, row, line.borrow());
+    }
 }
 
 /// Draws a line in a row of an area; nothing is drawn outside of the area or the frame.

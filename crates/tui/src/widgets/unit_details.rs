@@ -1,6 +1,6 @@
 //! The details of a step, beside the steps of a plan or of a change: what it changes, why, and what runs now.
 
-use crate::widgets::line_builder::{ascii, draw, edge};
+use crate::widgets::line_builder::{ascii, draw_lines, edge};
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::{describe, timeline};
 use pinnace_core::image::{ImageRef, digest_of};
@@ -46,9 +46,7 @@ pub(crate) fn view(
     let inner = Rect { x: area.x + GAP, width: area.width - GAP, ..area };
     let mut page = DetailLines::new(theme, usize::from(inner.width) - 1);
     add(&mut page);
-    for (at, line) in page.lines.iter().enumerate() {
-        draw(frame, inner, at, line);
-    }
+    draw_lines(frame, inner, 0, &page.lines);
 }
 
 /// The moment at which a step is looked at.

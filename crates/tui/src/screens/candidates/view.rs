@@ -107,8 +107,8 @@ fn columns<'a>(
     let path = |row: &RollbackCandidate| ImageRef::parse(&row.places.image).ok().map(|image| image.path);
     let named = rows.iter().any(|row| path(row) != rows.first().and_then(path));
     let longest = rows.iter().map(|row| width(&name(row, named)) + 2).max().unwrap_or(8);
-    let image = Column::left("IMAGE", longest.clamp(8, most), move |pen, row, cells| {
-        let role = if is_failed(row) { StyleRole::Failing } else { StyleRole::Text };
+    let image = Column::left("IMAGE", longest.clamp(8, most), move |pen, row: &RollbackCandidate, cells| {
+        let role = if row.fared.has_failed() { StyleRole::Failing } else { StyleRole::Text };
         pen.column(role, &left_middle(&name(row, named), cells - 1), cells);
     });
     let digest = Column::left("DIGEST", 9, |pen, row: &RollbackCandidate, cells| {
@@ -126,27 +126,13 @@ fn columns<'a>(
     });
     let fared = Column::left("IN SERVICE", fared - 1, |pen, row: &RollbackCandidate, cells| {
         let role = match row.fared {
-            _ if is_failed(row) => StyleRole::Failing,
+            _ if row.fared.has_failed() => StyleRole::Failing,
             ImageRunOutcome::Unknown | ImageRunOutcome::Never => StyleRole::Dim,
             _ => StyleRole::Text,
         };
         pen.column(role, &row.fared.describe(), cells);
     });
-    let registry = registry_column(one, registry);
-    let ran_on = Column::rest("RAN ON", |pen, row: &RollbackCandidate| {
-        let nodes = row.nodes.iter().map(|node| clean(node)).collect::<Vec<_>>().join(", ");
-        let started = !matches!(row.fared, ImageRunOutcome::Never | ImageRunOutcome::NeverStarted);
-        pen.put(StyleRole::Dim, if nodes.is_empty() && started { "not known" } else { &nodes });
-    });
-    if has_parts(rows) {
-        let [id, difference] = revision_columns();
-        return vec![image.after(2), id.from(NODES_FROM), last, fared.after(2), registry, difference];
-    }
-    vec![image.after(2), digest.after(1).from(DIGEST_FROM), last, fared.after(2), registry, ran_on.from(NODES_FROM)]
-}
-
-fn registry_column(one: &ClusterState, cells: usize) -> Column<'_, RollbackCandidate> {
-    Column::left("REGISTRY", cells, |pen, row: &RollbackCandidate, cells| {
+    let registry = Column::left("REGISTRY", registry, |pen, row: &RollbackCandidate, cells| {
         let (word, known) = pullable(one, row);
         let role = match known {
             Pullable::Yes => StyleRole::Text,
@@ -154,27 +140,27 @@ fn registry_column(one: &ClusterState, cells: usize) -> Column<'_, RollbackCandi
             Pullable::Pending => StyleRole::Dim,
         };
         pen.column(role, word, cells);
-    })
+    });
+    let ran_on = Column::rest("RAN ON", |pen, row: &RollbackCandidate| {
+        let nodes = row.nodes.iter().map(|node| clean(node)).collect::<Vec<_>>().join(", ");
+        let started = !matches!(row.fared, ImageRunOutcome::Never | ImageRunOutcome::NeverStarted);
+        pen.put(StyleRole::Dim, if nodes.is_empty() && started { "not known" } else { &nodes });
+    });
+    if has_parts(rows) {
+        let id = Column::left("REVISION", 13, |pen, row: &RollbackCandidate, cells| {
+            pen.column(StyleRole::Dim, row.copy.revision().map_or("", |revision| &revision.id), cells);
+        });
+        let difference = Column::rest("DIFFERENCE", |pen, row: &RollbackCandidate| {
+            let role = if row.copy.revision().is_some() { StyleRole::Text } else { StyleRole::Dim };
+            pen.put(role, row.copy.describe());
+        });
+        return vec![image.after(2), id.from(NODES_FROM), last, fared.after(2), registry, difference];
+    }
+    vec![image.after(2), digest.after(1).from(DIGEST_FROM), last, fared.after(2), registry, ran_on.from(NODES_FROM)]
 }
 
 /// Returns whether rows differ in more than their images. Their difference is then worth more than digests and nodes, which the
 /// lines below the list have too.
 fn has_parts(rows: &[RollbackCandidate]) -> bool {
     rows.iter().any(|row| other_revision(row).is_some())
-}
-
-/// Builds the columns for a revision's id, and for its difference from the one before it.
-fn revision_columns<'a>() -> [Column<'a, RollbackCandidate>; 2] {
-    let id = Column::left("REVISION", 13, |pen, row: &RollbackCandidate, cells| {
-        pen.column(StyleRole::Dim, row.copy.revision().map_or("", |revision| &revision.id), cells);
-    });
-    let difference = Column::rest("DIFFERENCE", |pen, row: &RollbackCandidate| {
-        let role = if row.copy.revision().is_some() { StyleRole::Text } else { StyleRole::Dim };
-        pen.put(role, row.copy.describe());
-    });
-    [id, difference]
-}
-
-fn is_failed(row: &RollbackCandidate) -> bool {
-    row.fared.has_failed()
 }

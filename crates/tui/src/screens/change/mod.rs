@@ -3,7 +3,7 @@
 mod view;
 
 use pinnace_core::diagnosis::spread::UnevenSpread;
-use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, TaskForecast, Values};
+use pinnace_core::plan::{NodeAction, Plan, Scope, Step, StepAction, Values};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, ChangeState, GroupHistory, StepState};
 use pinnace_core::plan::finding::{Code, Severity};
 use pinnace_core::settings::default_policy;
-use pinnace_core::swarm::id::{ChangeId, ServiceId};
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
@@ -442,8 +442,13 @@ impl Screen for ChangeScreenState {
             return;
         }
         // The log of the first failed task is requested once there is one, unless it was read before.
-        let is_new = |step: &usize| self.failed.as_ref().is_none_or(|known| known.unit != *step);
-        let Some(step) = failed_unit(model, self).filter(is_new) else { return };
+        let Some(seen) = shown(model, self) else { return };
+        let Some(step) = self.unit.or(seen.focus()) else { return };
+        let state = seen.progress.steps.get(step).map(|progress| progress.state);
+        let is_known = self.failed.as_ref().is_some_and(|known| known.unit == step);
+        if is_known || matches!(state, None | Some(StepState::Untouched | StepState::Done)) {
+            return;
+        }
         if let Some(kept) = model.clusters[self.cluster].failed_logs.find(&self.id, step) {
             self.failed = Some(kept.clone());
         } else if let Some(log) = first_failed(model, self, step) {
@@ -525,8 +530,6 @@ fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand
 /// Returns the question before an order that continues past a failure or takes a change over.
 pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Option<Confirmation> {
     let seen = shown(model, screen)?;
-    let mut lines = Vec::new();
-    let what = describe(order, &seen);
     let title = match (&seen.progress.asking, seen.is_left_open()) {
         (_, true) => "Take this change over?".to_owned(),
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
@@ -537,7 +540,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         }
         _ => "Continue?".to_owned(),
     };
-    lines.push(format!("This will {what}."));
+    let mut lines = vec![format!("This will {}.", describe(order, &seen))];
     if order == OperatorCommand::RollBack && seen.is_rollback() {
         let failed = failed_images(model, screen, &seen).into_iter();
         lines.extend(failed.map(|image| format!("{image} failed here before.")));
@@ -576,21 +579,15 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
         Ok(admitted) => admitted,
         Err(needs) => return model.say(Severity::Warning, format!("not started: {}", needs[0]), ""),
     };
-    let Some(local) = resumed(&seen, &change, model.now) else { return };
+    let Some(plan) = seen.plan else { return };
+    let progress =
+        seen.entry.map_or_else(|| seen.progress.into_owned(), |entry| Progress::of_slot(&entry.slot, plan.steps.len()));
+    let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::TakingOver { change }, progress, model.now);
     // As in its plan: nobody knows which instance is the primary.
     let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
     let mode = ExecutionPolicy { step: roles_unknown, ..default_policy(&screen.group, true) };
     model.clusters[screen.cluster].begin(local);
     effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
-}
-
-fn resumed(seen: &ShownChange<'_>, change: &ChangeId, now: pinnace_core::time::Time) -> Option<LocalChange> {
-    let plan = seen.plan?.clone();
-    let progress = seen
-        .entry
-        .map_or_else(|| seen.progress.clone().into_owned(), |entry| Progress::of_slot(&entry.slot, plan.steps.len()));
-    let stage = ChangeStage::TakingOver { change: change.to_owned() };
-    Some(LocalChange::new(Box::new(plan), stage, progress, now))
 }
 
 /// Requests a stop after the current step; the second time, gives the change up in this console.
@@ -617,59 +614,28 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
         ChangeKey::Change(change) => history.newest_first().find(|entry| entry.slot.change == *change),
         ChangeKey::Plan(_) => None,
     };
-    if let Some(local) = find(&cluster.local_changes, &screen.id) {
+    let local = find(&cluster.local_changes, &screen.id);
+    let (plan, progress, is_abandoned) = if let Some(local) = local {
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
         // After this console gave the change up, only the journal knows what other clients do with it.
-        let progress = match entry.filter(|_| given_up) {
-            Some(entry) => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.steps.len())),
-            None => Cow::Borrowed(&local.progress),
+        let progress = match entry {
+            Some(entry) if given_up => Cow::Owned(Progress::of_slot(&entry.slot, local.plan.steps.len())),
+            _ => Cow::Borrowed(&local.progress),
         };
-        let (plan, stage) = (Some(&*local.plan), Some(&local.stage));
-        let edited = edited_by_others(plan, &progress, &cluster.world);
-        let contradicted = if given_up { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
-        let troubled_before = local.troubled_before.as_ref();
-        let reached = local.reached;
-        return Some(ShownChange {
-            plan,
-            progress,
-            reached,
-            stage,
-            entry,
-            history,
-            offset,
-            edited,
-            contradicted,
-            troubled_before,
-        });
-    }
-    let entry = entry?;
-    let plan = entry.record.as_ref().map(|record| &record.plan);
-    let steps = plan.map_or(entry.slot.labels.units.len(), |plan| plan.steps.len());
-    let progress = Cow::Owned(Progress::of_slot(&entry.slot, steps));
+        (Some(&*local.plan), progress, given_up)
+    } else {
+        let entry = entry?;
+        let plan = entry.record.as_ref().map(|record| &record.plan);
+        let steps = plan.map_or(entry.slot.labels.units.len(), |plan| plan.steps.len());
+        (plan, Cow::Owned(Progress::of_slot(&entry.slot, steps)), entry.missing_owner().is_some())
+    };
     let edited = edited_by_others(plan, &progress, &cluster.world);
     // While somebody carries the change out, the lists may be older than its journal.
-    let is_abandoned = entry.missing_owner().is_some();
     let contradicted = if is_abandoned { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
-    Some(ShownChange {
-        plan,
-        progress,
-        reached: 0,
-        stage: None,
-        entry: Some(entry),
-        history,
-        offset,
-        edited,
-        contradicted,
-        troubled_before: None,
-    })
-}
-
-/// Returns the index of the step under the cursor, if tasks of it may have failed.
-fn failed_unit(model: &Model, screen: &ChangeScreenState) -> Option<usize> {
-    let seen = shown(model, screen)?;
-    let step = screen.unit.or(seen.focus())?;
-    let progress = seen.progress.steps.get(step)?;
-    (!matches!(progress.state, StepState::Untouched | StepState::Done)).then_some(step)
+    let reached = local.map_or(0, |local| local.reached);
+    let stage = local.map(|local| &local.stage);
+    let troubled_before = local.and_then(|local| local.troubled_before.as_ref());
+    Some(ShownChange { plan, progress, reached, stage, entry, history, offset, edited, contradicted, troubled_before })
 }
 
 /// Returns the first known task that ran and failed with the image that the step brings.

@@ -34,23 +34,18 @@ use crate::action::{Action, KeyContext};
 use crate::config::{StyleRole, Theme};
 use crate::model::{Model, changes};
 use crate::screens::change::{ChangeScreenState, ShownChange, describe, is_offered, shown};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select, window};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select, window, wrapped_lines};
 use crate::widgets::unit_details::{self, parts};
 
 /// Draws the change screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
+        let room = usize::from(area.width).saturating_sub(1);
         return draw(
             frame,
             area,
             0,
-            &plain_line(
-                theme,
-                usize::from(area.width).saturating_sub(1),
-                1,
-                StyleRole::Dim,
-                "this change is no longer known here",
-            ),
+            &plain_line(theme, room, 1, StyleRole::Dim, "this change is no longer known here"),
         );
     };
     let whole = ChangeView::new(area, model, theme, screen, &seen);
@@ -66,13 +61,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         unit_details::view(frame, details, model, theme, |lines| page.details(lines, plan, (focus, step)));
     }
     let notes = page.notes();
-    for (row, line) in notes.iter().enumerate() {
-        draw(frame, area, row + page.first_row(), line);
-    }
+    draw_lines(frame, area, page.first_row(), &notes);
     let UnitList { area: list, lines, units, top } = page.list(area, notes.len());
-    for (row, line) in lines.iter().skip(top).take(usize::from(list.height)).enumerate() {
-        draw(frame, list, row, line);
-    }
+    draw_lines(frame, list, 0, lines.iter().skip(top));
     if let Some(chosen) = screen.unit.and_then(|at| units.get(at)).filter(|chosen| chosen.start >= top) {
         select(frame, list, chosen.start - top, 1, theme, true);
     }
@@ -112,8 +103,7 @@ impl<'a> ChangeView<'a> {
     }
 
     fn does(&self, at: usize) -> bool {
-        let step = self.seen.plan.and_then(|plan| plan.steps.get(at));
-        step.is_none_or(|step| matches!(step.action, StepAction::Rollback | StepAction::Update))
+        self.unit_of(at).is_none_or(|step| matches!(step.action, StepAction::Rollback | StepAction::Update))
     }
 
     /// Returns the noun for what the change edits.
@@ -234,21 +224,14 @@ impl<'a> ChangeView<'a> {
 
     /// Puts a question into words.
     fn asked(&self, question: &Question) -> String {
-        let unit = |at: &usize| {
-            let unit = self.seen.plan.and_then(|plan| plan.steps.get(*at));
-            unit.map_or_else(|| format!("step {}", at + 1), Step::short_name)
-        };
-        let runs = |at: &usize| {
-            let state = self.seen.progress.steps.get(*at).map(|unit| unit.state);
-            let from = self.seen.plan.and_then(|plan| plan.steps.get(*at));
-            let from = from.map(|unit| unit.values(image_at).from);
-            match (state, from) {
-                (Some(StepState::RolledBack), Some(from)) => format!(" and was rolled back to {from}"),
-                _ => String::new(),
-            }
-        };
+        let unit = |at: &usize| self.unit_of(*at).map_or_else(|| format!("step {}", at + 1), Step::short_name);
         match question {
-            Question::Failed { unit: at } => format!("{} failed{}.", unit(at), runs(at)),
+            Question::Failed { unit: at } => match (self.unit_of(*at), self.seen.progress.steps.get(*at)) {
+                (Some(step), Some(progress)) if progress.state == StepState::RolledBack => {
+                    format!("{} failed and was rolled back to {}.", unit(at), step.values(image_at).from)
+                }
+                _ => format!("{} failed.", unit(at)),
+            },
             Question::Superseded { unit: at } => format!("{}: another client changed it.", unit(at)),
             Question::Stuck { unit: at } => {
                 format!("{} neither fails nor progresses. pinnace keeps watching it.", unit(at))
@@ -325,21 +308,7 @@ impl<'a> ChangeView<'a> {
     }
 
     fn say(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        for piece in wrapped(text, self.room.saturating_sub(1)) {
-            let mut pen = self.pen();
-            pen.gap(1).put(role, &piece);
-            lines.push(pen.line());
-        }
-    }
-
-    /// Adds the operator who runs the change, and that the change survives this terminal.
-    fn foot(&self, lines: &mut Vec<Line<'static>>) {
-        let progress = &self.seen.progress;
-        if progress.by.is_empty() || progress.ended.is_some() || !self.seen.is_running() {
-            return;
-        }
-        lines.push(Line::default());
-        self.say(StyleRole::Dim, &format!("by {} · any manager can resume it", clean(&progress.by)), lines);
+        lines.extend(wrapped_lines(self.theme, self.room, 1, role, text));
     }
 
     /// Builds the line that shows how far the change is; `None` unless it runs here and waits for no answer.
@@ -347,8 +316,10 @@ impl<'a> ChangeView<'a> {
         let progress = &self.seen.progress;
         let is_moving = self.seen.is_running() && progress.ended.is_none() && progress.asking.is_none();
         // What was reached is being undone.
-        let is_moving = is_moving && !progress.steps.iter().any(|step| step.state == StepState::RollingBack);
-        let plan = self.seen.plan.filter(|_| is_moving)?;
+        if !is_moving || progress.steps.iter().any(|step| step.state == StepState::RollingBack) {
+            return None;
+        }
+        let plan = self.seen.plan?;
         let settle = Duration::from_secs(self.model.config.settings.settle_seconds.into());
         let advance = ChangeAdvance::of(plan, progress, (self.model.now, settle));
         let share = advance.share.max(self.seen.reached);
@@ -393,7 +364,11 @@ impl<'a> ChangeView<'a> {
             self.unit(at, step, focus == Some(at), &mut lines);
             units.push(from..lines.len());
         }
-        self.foot(&mut lines);
+        let progress = &self.seen.progress;
+        if !progress.by.is_empty() && progress.ended.is_none() && self.seen.is_running() {
+            lines.push(Line::default());
+            self.say(StyleRole::Dim, &format!("by {} · any manager can resume it", clean(&progress.by)), &mut lines);
+        }
         let chosen = focus.and_then(|at| units.get(at)).cloned().unwrap_or_default();
         let top = window(&chosen, usize::from(area.height), lines.len());
         UnitList { area, lines, units, top }

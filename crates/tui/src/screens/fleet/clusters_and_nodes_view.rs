@@ -2,8 +2,8 @@
 //! one line, or the whole body while focused.
 
 use super::node_pane::spread_note;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, edge, plain_line, select};
-use crate::wrap::{middle, width, wrapped};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, edge, plain_line, select, wrapped_lines};
+use crate::wrap::{middle, width};
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::world::{ConnectionState, Degradation};
 use pinnace_core::swarm::{Node, NodeState};
@@ -57,12 +57,8 @@ pub(crate) fn pane(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
         }
         at += 1;
     }
-    nodes_below(frame, list, at + 1, (model, fleet), theme);
-}
+    at += 1;
 
-/// Draws the nodes in the left pane, from this line on.
-fn nodes_below(frame: &mut Frame<'_>, list: Rect, mut at: usize, (model, fleet): (&Model, &FleetState), theme: &Theme) {
-    let room = usize::from(list.width);
     let nodes = nodes(model, fleet);
     let order = match fleet.node_order {
         NodeOrder::Trouble => String::new(),
@@ -96,11 +92,9 @@ fn nodes_below(frame: &mut Frame<'_>, list: Rect, mut at: usize, (model, fleet):
 /// Draws the note on the spread below a list of so many lines, or at the bottom; returns the lines that it takes.
 fn draw_spread(frame: &mut Frame<'_>, area: Rect, lines: usize, note: Option<String>, theme: &Theme) -> usize {
     let room = usize::from(area.width);
-    let pieces = note.map(|note| wrapped(&note, room.saturating_sub(1))).unwrap_or_default();
+    let pieces = note.map(|note| wrapped_lines(theme, room, 1, StyleRole::Waiting, &note)).unwrap_or_default();
     let first = (lines + 1).min(usize::from(area.height).saturating_sub(pieces.len()));
-    for (at, piece) in pieces.iter().enumerate() {
-        draw(frame, area, first + at, &plain_line(theme, room, 1, StyleRole::Waiting, piece));
-    }
+    draw_lines(frame, area, first, &pieces);
     pieces.len()
 }
 
@@ -116,13 +110,7 @@ fn sign_of(node: &Node, model: &Model) -> (&'static str, &'static str, StyleRole
 
 fn short_line(node: &Node, model: &Model, theme: &Theme, room: usize) -> ratatui::text::Line<'static> {
     let (sign, word, role) = sign_of(node, model);
-    let what = if !word.is_empty() {
-        word
-    } else if node.leader {
-        "leader"
-    } else {
-        ""
-    };
+    let what = if word.is_empty() && node.leader { "leader" } else { word };
     // The host name comes first: the origin is shown as far as there is room beside it.
     let space = room.saturating_sub(4 + width(&clean(&node.hostname)));
     let what = &condition(node, model, space).unwrap_or_else(|| what.to_owned());

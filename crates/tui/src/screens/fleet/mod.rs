@@ -54,6 +54,7 @@ use crate::model::service_settings::network_queries;
 use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice, banner};
+use crate::motion::neighbour;
 use crate::msg::Effect;
 use crate::prompts::{FooterInputPurpose, TextDialog};
 use crate::screens::{
@@ -532,9 +533,7 @@ fn next_pane(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     if model.clusters.count() > 1 {
         panes.push(FocusedPane::Clusters);
     }
-    let at = panes.iter().position(|pane| *pane == fleet.pane).unwrap_or(0);
-    let step = if forward { 1 } else { panes.len() - 1 };
-    fleet.pane = panes[(at + step) % panes.len()];
+    fleet.pane = neighbour(&panes, fleet.pane, forward);
     fleet.cluster = model.active;
     if fleet.pane != FocusedPane::Services && fleet.nodes_hidden {
         fleet.nodes_hidden = false;
@@ -552,22 +551,13 @@ pub(crate) fn hold_node(model: &Model, fleet: &mut FleetState) {
     (fleet.node, fleet.node_id) = (at, id);
 }
 
-/// Returns the neighbour of the present order; after the last the first.
-fn next_order<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
-    let at = all.iter().position(|one| *one == now).unwrap_or(0);
-    all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]
-}
-
 /// Sorts the focused pane by the next or the previous column, and says by which.
 pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: bool) {
-    let text = if fleet.pane == FocusedPane::Nodes {
-        fleet.node_order = next_order(NodeOrder::ALL, fleet.node_order, forward);
-        format!("nodes: {}", fleet.node_order.help())
-    } else {
-        let order = next_order(FleetOrder::ALL, fleet.order, forward);
-        return sort_services(model, fleet, order);
-    };
-    say_order(model, fleet, text);
+    if fleet.pane != FocusedPane::Nodes {
+        return sort_services(model, fleet, neighbour(FleetOrder::ALL, fleet.order, forward));
+    }
+    fleet.node_order = neighbour(NodeOrder::ALL, fleet.node_order, forward);
+    say_order(model, fleet, format!("nodes: {}", fleet.node_order.help()));
 }
 
 /// Sorts the services, and says how.

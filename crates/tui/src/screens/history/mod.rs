@@ -265,8 +265,7 @@ impl Screen for HistoryState {
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
-        let items = self.items(&one.world);
-        let item = items.get(self.at(&items)).map(|item| item.entry);
+        let item = chosen(model, self);
         if let Some(TimelineEntry::Event(event)) = item {
             return self.selection_of_event(one, event);
         }
@@ -325,13 +324,13 @@ impl Screen for HistoryState {
         let page = page(model);
         let list = items(model, self);
         let here = self.at(&list);
-        let change = list.get(here).and_then(|item| Some(item.entry.change()?.slot.change.clone()));
-        let unfolds = list.get(here).filter(|item| change.is_some() || !item.summary.is_empty()).map(HistoryRow::id);
+        let unfolds =
+            list.get(here).filter(|item| item.entry.change().is_some() || !item.summary.is_empty()).map(HistoryRow::id);
         let moved = motion::moved(action, here, list.len(), page).map(|at| list.get(at).map(HistoryRow::id));
         match action {
             Action::Timeline => self.span = HistoryScope::Everything,
             Action::History => self.span = HistoryScope::All,
-            Action::Copy => copy_record(model, self, change, effects),
+            Action::Copy => copy_record(model, self, effects),
             Action::Filter => return ActionOutcome::prompt(FooterInputPurpose::Filter),
             Action::Details => return ActionOutcome::show(details(model, self)),
             Action::Open if unfolds.is_none() => return ActionOutcome::show(details(model, self)),
@@ -438,8 +437,9 @@ fn page(model: &Model) -> usize {
 
 /// Copies the record of the chosen change as JSON; its id, while the record is not read or no longer exists. An event is
 /// copied as a line of text.
-fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<ChangeId>, effects: &mut Vec<Effect>) {
-    if let Some(entry @ (TimelineEntry::Event(_) | TimelineEntry::Gap(_))) = chosen(model, screen) {
+fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effect>) {
+    let Some(entry) = chosen(model, screen) else { return };
+    let Some(entry) = entry.change() else {
         let at = entry.at().map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
         let parts = [
             at.unwrap_or_default(),
@@ -449,29 +449,25 @@ fn copy_record(model: &mut Model, screen: &HistoryState, change: Option<ChangeId
             entry.by(),
         ];
         return copy(model, parts.join("  ").trim_end(), effects);
-    }
-    let Some(change) = change else { return };
-    let list = items(model, screen);
-    let entry = list.iter().filter_map(|item| item.entry.change()).find(|entry| entry.slot.change == change);
-    let record = entry.and_then(|entry| serde_json::to_string_pretty(entry.record.as_ref()?).ok());
-    match record {
+    };
+    let change = entry.slot.change.clone();
+    match entry.record.as_ref().and_then(|record| serde_json::to_string_pretty(record).ok()) {
         Some(record) => copy_named(model, &record, &format!("the record of change {change}"), "", effects),
         None => copy(model, &change, effects),
     }
 }
 
 fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
-    let list = items(model, screen);
-    let item = list.get(screen.at(&list))?.entry;
+    let item = chosen(model, screen)?;
     let when = item.at().map(|at| format!("when     {} {}", at.date(model.offset), at.clock(model.offset)));
     let Some(entry) = item.change() else {
         let by = if item.by().is_empty() { "not known".to_owned() } else { item.by() };
-        let by = (!matches!(item, TimelineEntry::Gap(_))).then(|| format!("by       {by}"));
         let mut lines = vec![format!("event    {}", item.outcome())];
         if !matches!(item, TimelineEntry::Gap(_)) {
             lines.push(format!("about    {}", item.group_name()));
+            lines.push(format!("by       {by}"));
         }
-        lines.extend(by.into_iter().chain(when));
+        lines.extend(when);
         lines.push(item.describe_at(model.offset));
         lines.extend(item.edits().into_iter().map(|edit| format!("edited   {edit}")));
         return Some(TextDialog::new("event".to_owned(), lines));

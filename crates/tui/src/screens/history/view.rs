@@ -18,9 +18,8 @@ use crate::layout;
 use crate::model::Model;
 use crate::model::timeline::HistoryScope;
 use crate::screens::history::{HISTORY_SUMMARY, HistoryRow, HistoryState, items};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
 use crate::widgets::symbols;
-use crate::widgets::table::TableColumns;
 use crate::wrap::{middle, width};
 
 /// Counts the changes and the events of a list, in words.
@@ -35,16 +34,6 @@ fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
             format!("{} and {}", of(changes, "change"), of(events, "event"))
         }
         (changes, events) => format!("{} by pinnace, {}", of(changes, "change"), of(events, "other event")),
-    }
-}
-
-/// Names what the list is limited to; `None` if it is about the whole cluster.
-fn narrowed_to(span: &HistoryScope) -> Option<&'static str> {
-    match span {
-        HistoryScope::All | HistoryScope::Everything => None,
-        HistoryScope::Group(group) if group.kind == GroupKind::Nodes => Some("the nodes"),
-        HistoryScope::Group(_) => Some("this group"),
-        HistoryScope::Service(..) => Some("this service"),
     }
 }
 
@@ -79,8 +68,13 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         }
         0 => pen.put(StyleRole::Dim, "nothing matches the filter"),
         _ => {
-            let order = narrowed_to(&screen.span).map(|what| format!(" of {what}")).unwrap_or_default();
-            pen.put(StyleRole::Dim, &format!("{}{order}", count(&list, &screen.span)))
+            let scope = match &screen.span {
+                HistoryScope::All | HistoryScope::Everything => "",
+                HistoryScope::Group(group) if group.kind == GroupKind::Nodes => " of the nodes",
+                HistoryScope::Group(_) => " of this group",
+                HistoryScope::Service(..) => " of this service",
+            };
+            pen.put(StyleRole::Dim, &format!("{}{scope}", count(&list, &screen.span)))
         }
     };
     if !screen.filter.is_empty() {
@@ -99,47 +93,36 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         if end <= scroll.top || from >= scroll.top + page {
             continue;
         }
-        for (at, line) in of_item(item, &table, model, theme, room).iter().enumerate() {
-            if let Some(row) = (from + at).checked_sub(scroll.top) {
-                draw(frame, inner, row, line);
+        let sign = match (item.is_part, item.summary.is_empty()) {
+            (true, _) => symbols::below(ascii(model)),
+            (false, false) => symbols::fold(item.open, ascii(model)),
+            (false, true) => "",
+        };
+        let row = TimelineRow { entry: item.entry, sign, summary: item.summary.clone() };
+        let mut lines = vec![table.line(&row, theme)];
+        if item.open
+            && let Some(change) = item.entry.change()
+        {
+            match &change.record {
+                Some(record) if !record.plan.steps.is_empty() => {
+                    let steps = record.plan.steps.iter().enumerate();
+                    lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, theme, room)));
+                }
+                Some(_) => lines.push(note("no services in this change", theme, room)),
+                None => lines.push(note(&unread(change, model), theme, room)),
+            }
+            for one in change.slot.labels.orders() {
+                let text = format!("{} {} by {}", &one.at.clock(model.offset)[..5], clean(&one.order), clean(&one.by));
+                lines.push(note(&text, theme, room));
             }
         }
+        draw_lines(frame, inner, from.saturating_sub(scroll.top), lines.iter().skip(scroll.top.saturating_sub(from)));
         if index == scroll.at
             && let Some(row) = from.checked_sub(scroll.top)
         {
             select(frame, inner, row, 1, theme, true);
         }
     }
-}
-
-fn of_item<'a>(
-    item: &HistoryRow<'a>,
-    table: &TableColumns<'_, TimelineRow<'a>>,
-    model: &Model,
-    theme: &Theme,
-    room: usize,
-) -> Vec<Line<'static>> {
-    let sign = match (item.is_part, item.summary.is_empty()) {
-        (true, _) => symbols::below(ascii(model)),
-        (false, false) => symbols::fold(item.open, ascii(model)),
-        (false, true) => "",
-    };
-    let row = TimelineRow { entry: item.entry, sign, summary: item.summary.clone() };
-    let mut lines = vec![table.line(&row, theme)];
-    let Some(change) = item.entry.change().filter(|_| item.open) else { return lines };
-    match &change.record {
-        Some(record) if !record.plan.steps.is_empty() => {
-            let steps = record.plan.steps.iter().enumerate();
-            lines.extend(steps.map(|(at, step)| unit_line(change, at, step, model, theme, room)));
-        }
-        Some(_) => lines.push(note("no services in this change", theme, room)),
-        None => lines.push(note(&unread(change, model), theme, room)),
-    }
-    let orders = change.slot.labels.orders();
-    lines.extend(orders.iter().map(|one| {
-        note(&format!("{} {} by {}", &one.at.clock(model.offset)[..5], clean(&one.order), clean(&one.by)), theme, room)
-    }));
-    lines
 }
 
 /// Explains why a change shows no steps.

@@ -336,12 +336,11 @@ impl Screen for LogsState {
             return Ok(());
         }
         // The log is read again. Lines of tasks that were removed stay: the engine no longer has them.
-        let since = if text.trim().is_empty() {
+        self.since = if text.trim().is_empty() {
             None
         } else {
             Some((parse_since(text, model.now, model.offset)?, text.trim().to_owned()))
         };
-        self.since = since;
         let world = &model.clusters[self.cluster].world;
         let is_known = |id: &str| {
             self.subject.services.iter().any(|service| world.tasks(service).iter().any(|task| task.id == id))
@@ -490,11 +489,7 @@ pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
 fn save(model: &mut Model, logs: &LogsState, effects: &mut Vec<Effect>) {
     let (now, offset) = (model.now, model.offset);
     let count = logs.lines.count_shown();
-    let mut text = String::new();
-    for line in logs.lines.shown() {
-        text.push_str(&line.entry.describe(offset));
-        text.push('\n');
-    }
+    let text = logs.lines.shown().map(|line| line.entry.describe(offset) + "\n").collect();
     let name = format!("{}-{}-{}", logs.subject.name, now.date(offset), now.clock(offset).replace(':', ""));
     effects.push(Effect::SaveLog { name, text });
     model.say(Severity::Info, format!("saving {count} {} …", plural(count, "line")), "");

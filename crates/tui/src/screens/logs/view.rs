@@ -36,8 +36,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let (summary, list) = (parts.summary, parts.list);
     let rows = screen.page(usize::from(list.height), view.room, time_cells).rows(&screen.lines, screen.top);
     draw(frame, summary, 0, &view.title(rows.last()).line());
-    if let Some(notes) = view.notes() {
-        draw(frame, summary, 1, &notes.line());
+    if screen.has_notes() {
+        draw(frame, summary, 1, &plain_line(theme, view.room, 1, StyleRole::Waiting, &view.notes()));
     }
     let mut shown = None;
     for (at, row) in rows.into_iter().enumerate() {
@@ -66,14 +66,20 @@ impl<'a> LogView<'a> {
     /// Builds the line above the log: whether it follows, and how much of it is shown.
     fn title(&self, last: Option<&LogRow>) -> LineBuilder<'a> {
         let (screen, mut pen) = (self.screen, LineBuilder::new(self.theme, self.room));
+        let world = &self.model.clusters[screen.cluster].world;
+        let is_cut_off = matches!(world.link, ConnectionState::Lost { .. });
         let (shown, all) = (screen.lines.count_shown(), screen.lines.len());
         pen.gap(1);
         match screen.top {
             _ if screen.ended.is_some() && all == 0 => pen.put(StyleRole::Waiting, "not read"),
             _ if screen.ended.is_some() => pen.put(StyleRole::Waiting, "ended"),
-            None if self.is_of_ended_task() => pen.put(StyleRole::Dim, "until it ended"),
+            None if screen.lines.task().is_some()
+                && lives::shown_task(world, screen).is_none_or(|task| task.state.is_over()) =>
+            {
+                pen.put(StyleRole::Dim, "until it ended")
+            }
             None if !screen.is_complete => pen.put(StyleRole::Updating, "reading …"),
-            None if self.is_cut_off() => pen.put(StyleRole::Waiting, "no connection to the swarm"),
+            None if is_cut_off => pen.put(StyleRole::Waiting, "no connection to the swarm"),
             None => pen.put(StyleRole::Ok, "following"),
             Some(_) => {
                 let below = shown.saturating_sub(last.map_or(0, |(nth, _)| nth + 1));
@@ -101,19 +107,6 @@ impl<'a> LogView<'a> {
             pen.put(StyleRole::Dim, " · ").put(StyleRole::Match, &text);
         }
         pen
-    }
-
-    /// Returns whether new lines may be missing because the swarm does not answer.
-    fn is_cut_off(&self) -> bool {
-        let world = &self.model.clusters[self.screen.cluster].world;
-        matches!(world.link, ConnectionState::Lost { .. })
-    }
-
-    /// Returns whether only the lines of a task are shown that writes no more.
-    fn is_of_ended_task(&self) -> bool {
-        let world = &self.model.clusters[self.screen.cluster].world;
-        let task = lives::shown_task(world, self.screen);
-        self.screen.lines.task().is_some() && task.is_none_or(|task| task.state.is_over())
     }
 
     /// Formats a time of day, with the date if wanted.
@@ -148,26 +141,16 @@ impl<'a> LogView<'a> {
         Some(format!("task {name}, {} at {since}: {error}", task.state.as_str()))
     }
 
-    /// Builds the line of what is missing; `None` if nothing is.
-    fn notes(&self) -> Option<LineBuilder<'a>> {
-        if !self.screen.has_notes() {
-            return None;
-        }
-        let gaps = self
-            .screen
-            .gaps
-            .iter()
-            .chain(&self.screen.unreadable)
-            .map(|gap| format!("{} ({})", clean(&gap.source), clean(&gap.reason)));
-        let gaps: Vec<String> = gaps.collect();
+    /// Says what is missing.
+    fn notes(&self) -> String {
+        let gaps = self.screen.gaps.iter().chain(&self.screen.unreadable);
+        let gaps: Vec<String> = gaps.map(|gap| format!("{} ({})", clean(&gap.source), clean(&gap.reason))).collect();
         let missing = (!gaps.is_empty()).then(|| format!("lines missing from {}", gaps.join(", ")));
         let again = self.model.config.keymap.keys_for(KeyContext::Logs, Action::Since);
         let again =
             again.filter(|_| self.screen.ended.is_some()).map(|key| format!("press {key} and enter to read it again"));
         let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(again).collect();
-        let mut pen = LineBuilder::new(self.theme, self.room);
-        pen.gap(1).put(StyleRole::Waiting, &text.join(" · "));
-        Some(pen)
+        text.join(" · ")
     }
 
     /// Says why no line is shown.
@@ -220,7 +203,7 @@ impl<'a> LogView<'a> {
         let text = line.entry.text.as_str();
         let start = if part.start == 0 { front(text, self.screen.column).len() } else { part.start };
         // A line may have a megabyte, of which a row shows a few cells.
-        let end = part.end.min(boundary(text, start + (self.room + 1) * CELL_BYTES));
+        let end = part.end.min(text.floor_char_boundary(start + (self.room + 1) * CELL_BYTES));
         self.text(&mut pen, &line.entry.text, start..end);
         pen
     }
@@ -235,8 +218,8 @@ impl<'a> LogView<'a> {
     fn text(&self, pen: &mut LineBuilder<'_>, text: &StyledText, part: Range<usize>) {
         let searched = self.searched();
         let mut at = part.start;
-        let before = boundary(text.as_str(), part.start.saturating_sub(searched.len()));
-        let near = &text.as_str()[..boundary(text.as_str(), part.end + searched.len() + CELL_BYTES)];
+        let before = text.as_str().floor_char_boundary(part.start.saturating_sub(searched.len()));
+        let near = &text.as_str()[..text.as_str().floor_char_boundary(part.end + searched.len() + CELL_BYTES)];
         let mut found = find(near, searched, before);
         while at < part.end {
             while found.as_ref().is_some_and(|range| range.end <= at) {
@@ -268,9 +251,4 @@ impl<'a> LogView<'a> {
         let style = self.theme.style(role);
         if own.bold { style.add_modifier(Modifier::BOLD) } else { style }
     }
-}
-
-/// Returns the last boundary of a character at or before a byte.
-fn boundary(text: &str, at: usize) -> usize {
-    (0..=at.min(text.len())).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0)
 }

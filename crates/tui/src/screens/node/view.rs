@@ -20,7 +20,7 @@ use crate::model::nodes::{self, WatchedNode};
 use crate::model::{Model, ago, tasks};
 use crate::screens::node::NodeScreenState;
 use crate::widgets::detail_lines::LABEL;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
 use crate::widgets::node_summary::{self, lines};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, TableColumns};
@@ -48,7 +48,6 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let page = usize::from(inner.height);
     let listed = nodes::watched_tasks(&cluster.world, &screen.watched);
     if listed.is_empty() {
-        let mut pen = LineBuilder::new(theme, room);
         let is_read = cluster.world.tasks_on_node(&screen.watched.node, screen.watched.opened).is_some();
         let is_heard = cluster.world.nodes.get(&screen.watched.node).is_some_and(|node| node.state == NodeState::Ready);
         let text = match (is_heard, is_read) {
@@ -56,8 +55,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
             (true, true) => "no tasks",
             (true, false) => "no task of it is known",
         };
-        pen.gap(1).put(StyleRole::Dim, text);
-        return draw(frame, inner, 0, &pen.line());
+        return draw(frame, inner, 0, &plain_line(theme, room, 1, StyleRole::Dim, text));
     }
     let top = layout::scrolled(screen.scroll.top, (screen.scroll.at, 1), page, listed.len());
     for (at, task) in listed.iter().enumerate().skip(top).take(page) {

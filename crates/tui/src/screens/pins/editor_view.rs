@@ -19,7 +19,7 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::pins::{PinsMode, PinsState, completion};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, window};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, window};
 use crate::widgets::symbols;
 use crate::widgets::tag_list::view::CompletionLines;
 use crate::wrap::{width, wrapped};
@@ -34,9 +34,7 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let view = EditorRenderer { model, theme, screen, text, cluster, room };
     let list = view.completions(area);
     let EditorRows { rows, cursor, top } = view.rows(usize::from(area.height), list.as_ref());
-    for (row, (_, line)) in rows.iter().skip(top).take(usize::from(area.height)).enumerate() {
-        draw(frame, area, row, line);
-    }
+    draw_lines(frame, area, 0, rows.iter().skip(top).map(|(_, line)| line));
     if let Some(list) = list {
         list.view(frame, area, cursor - top, model, theme);
     }
@@ -125,11 +123,6 @@ impl EditorRenderer<'_> {
         let mut pen = LineBuilder::new(self.theme, self.room);
         pen.gap(1).put(role, sign).put(number, &format!("{:>3}", at + 1)).gap(GUTTER - 5);
         let cells = pen.room();
-        self.put_text(&mut pen, text, cursor, cells);
-        pen.line()
-    }
-
-    fn put_text(&self, pen: &mut LineBuilder<'_>, text: &str, cursor: Option<usize>, cells: usize) {
         let (roles, selected) = (roles(text), self.text.editor.selected());
         let before: usize = cursor.map_or(0, |at| text.chars().take(at).map(|c| c.width().unwrap_or(0)).sum());
         // Some text after the cursor stays visible, and `…` marks that text before it is left out.
@@ -164,6 +157,7 @@ impl EditorRenderer<'_> {
         if typing && cursor == Some(text.chars().count()) {
             pen.put(StyleRole::Cursor, " ");
         }
+        pen.line()
     }
 
     /// Adds the lines under a text line: its findings, and its pending look-up. The details show what has no room on a
@@ -173,11 +167,11 @@ impl EditorRenderer<'_> {
             self.finding(&placed.finding, placed.key.is_some(), lines);
         }
         if let Some(image) = self.text.asking(at, self.cluster) {
-            self.wrapped(&[(StyleRole::Dim, format!("asking {} …", clean(&image.host)))], lines);
+            self.wrapped(StyleRole::Dim, &format!("asking {} …", clean(&image.host)), lines);
         }
         let line = self.text.editor.lines().get(at).map_or("", String::as_str);
         if self.text.editor.cursor().0 == at && self.screen.mode == PinsMode::Editing && line.starts_with("# image") {
-            self.wrapped(&[(StyleRole::Hint, "a comment: remove the `# ` to make it a pin".to_owned())], lines);
+            self.wrapped(StyleRole::Hint, "a comment: remove the `# ` to make it a pin", lines);
         }
     }
 
@@ -185,35 +179,31 @@ impl EditorRenderer<'_> {
         let role = symbols::severity(finding.severity, false).1;
         let head = format!("{}: ", finding.severity);
         let first = lines.len();
-        self.wrapped(&[(role, format!("{head}{}", clean(&finding.message)))], lines);
+        self.wrapped(role, &format!("{head}{}", clean(&finding.message)), lines);
         // Only the severity has its style; the message has the style of plain text.
         for (at, line) in lines.iter_mut().enumerate().skip(first) {
             if let Some(span) = line.spans.pop() {
                 let cut = if at == first { span.content.len().min(head.len()) } else { 0 };
-                let cut = (0..=cut).rev().find(|at| span.content.is_char_boundary(*at)).unwrap_or(0);
+                let cut = span.content.floor_char_boundary(cut);
                 let (head, rest) = span.content.split_at(cut);
                 let rest = Span::styled(rest.to_owned(), self.theme.style(StyleRole::Text));
                 line.spans.extend([Span::styled(head.to_owned(), span.style), rest]);
             }
         }
-        let mut parts = Vec::new();
         if of_image && !finding.services.is_empty() {
-            parts.push((StyleRole::Dim, format!("for {}", clean(&finding.subject))));
+            self.wrapped(StyleRole::Dim, &format!("for {}", clean(&finding.subject)), lines);
         }
         if !finding.hint.is_empty() {
-            parts.push((StyleRole::Hint, format!("hint: {}", clean(&finding.hint))));
+            self.wrapped(StyleRole::Hint, &format!("hint: {}", clean(&finding.hint)), lines);
         }
-        self.wrapped(&parts, lines);
     }
 
-    fn wrapped(&self, parts: &[(StyleRole, String)], lines: &mut Vec<Line<'static>>) {
+    fn wrapped(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
         let bar = if ascii(self.model) { "| " } else { "│ " };
-        for (role, text) in parts {
-            for piece in wrapped(text, self.room.saturating_sub(GUTTER + width(bar))) {
-                let mut pen = LineBuilder::new(self.theme, self.room);
-                pen.gap(GUTTER).put(StyleRole::Border, bar).put(*role, &piece);
-                lines.push(pen.line());
-            }
+        for piece in wrapped(text, self.room.saturating_sub(GUTTER + width(bar))) {
+            let mut pen = LineBuilder::new(self.theme, self.room);
+            pen.gap(GUTTER).put(StyleRole::Border, bar).put(role, &piece);
+            lines.push(pen.line());
         }
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::pins;
-use pinnace_core::pins::{MANIFEST, PinScope};
+use pinnace_core::pins::MANIFEST;
 use pinnace_core::plan::finding::Severity;
 use pinnace_core::plan::{Goal, Scope};
 use pinnace_core::swarm::id::ServiceId;
@@ -287,7 +287,8 @@ impl Screen for PinsState {
             _ if self.pane == PinsPane::Images => {
                 let area = if parts.is_both() { parts.images } else { parts.text };
                 let len = images_length(model, self, area);
-                return ActionOutcome::handled(motion::slide(&mut self.top, action, len, below_heading(area)));
+                let below_heading = usize::from(area.height.saturating_sub(1));
+                return ActionOutcome::handled(motion::slide(&mut self.top, action, len, below_heading));
             }
             _ => {
                 let text = self.text.as_mut();
@@ -376,7 +377,7 @@ fn follow(screen: &mut PinsState, cluster: &ClusterState) {
     match &mut screen.text {
         None if screen.draft != SavedDraft::Asked => {
             let mut text = EditedPins::open(in_force, &unedited(), &screen.draft);
-            text.go_to(&keys_of(cluster, screen));
+            text.go_to(&service.map(|service| pins::keys_of(&screen.group, service)).unwrap_or_default());
             screen.text = Some(text);
         }
         Some(text) => {
@@ -476,11 +477,6 @@ pub(crate) fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     }
 }
 
-/// Returns the height of a list with a heading in this area.
-fn below_heading(area: Rect) -> usize {
-    usize::from(area.height.saturating_sub(1))
-}
-
 fn next_trouble(screen: &mut PinsState, forward: bool) {
     let Some(text) = &mut screen.text else { return };
     let mut lines: Vec<usize> = text.placed.iter().map(|placed| text.line_of(placed.at.start)).collect();
@@ -502,17 +498,16 @@ fn details(screen: &PinsState) -> Option<TextDialog> {
     let line = text.editor.cursor().0;
     let all = |here: bool| text.placed.iter().filter(move |placed| !here || text.line_of(placed.at.start) == line);
     let here = all(true).next().is_some();
-    let lines = all(here).flat_map(|placed| {
+    let mut lines = Vec::new();
+    for placed in all(here) {
         let finding = &placed.finding;
-        let mut lines = vec![format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)];
+        lines.extend([format!("{} {}", finding.severity, clean(&finding.code)), clean(&finding.subject)]);
         lines.push(clean(&finding.message));
         if !finding.hint.is_empty() {
             lines.push(format!("hint: {}", clean(&finding.hint)));
         }
         lines.push(String::new());
-        lines
-    });
-    let lines = lines.collect();
+    }
     let title = if here { format!("line {}", line + 1) } else { "all findings".to_owned() };
     Some(TextDialog::new(title, lines))
 }
@@ -526,12 +521,6 @@ fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) 
     text.from_draft = None;
     flush(screen, effects);
     model.say(Severity::Info, "draft deleted; the text is the pins in force again", "");
-}
-
-/// Returns the keys by which the opened service can be pinned, the most specific first.
-fn keys_of(cluster: &ClusterState, screen: &PinsState) -> Vec<PinScope> {
-    let service = screen.service.as_ref().and_then(|name| cluster.world.service_named(name));
-    service.map(|service| pins::keys_of(&screen.group, service)).unwrap_or_default()
 }
 
 /// Returns the queries for what must be known to open or check the pins; none during the pause after an edit.

@@ -11,12 +11,11 @@ use ratatui::text::Line;
 use crate::config::{StyleRole, Theme};
 use crate::layout;
 use crate::model::Model;
-use crate::model::clusters::ClusterState;
 use crate::screens::pins::text::{EditedPins, EffectiveImageRow, PinnedImageStatus};
 use crate::screens::pins::{PinsMode, PinsPane, PinsState, editor_view, registry_facts};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, wrapped_lines};
 use crate::widgets::{finding, symbols};
-use crate::wrap::{middle, width, wrapped};
+use crate::wrap::{middle, width};
 
 /// Draws the pins screen.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState) {
@@ -37,9 +36,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let side = parts.images;
     if parts.is_both() {
         editor_view::view(frame, parts.text, model, theme, screen, text);
-        images(frame, side, cluster, model, theme, screen, text);
+        images(frame, side, model, theme, screen, text);
     } else if screen.pane == PinsPane::Images {
-        images(frame, parts.text, cluster, model, theme, screen, text);
+        images(frame, parts.text, model, theme, screen, text);
     } else {
         editor_view::view(frame, parts.text, model, theme, screen, text);
         draw(frame, side, 0, &in_short(model, theme, screen, text, usize::from(area.width)));
@@ -94,20 +93,12 @@ fn title(model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins, ro
 }
 
 /// Draws the effective images, the registry's answers, and the findings about what runs now.
-fn images(
-    frame: &mut Frame<'_>,
-    area: Rect,
-    cluster: &ClusterState,
-    model: &Model,
-    theme: &Theme,
-    screen: &PinsState,
-    text: &EditedPins,
-) {
+fn images(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PinsState, text: &EditedPins) {
     let page = usize::from(area.height);
     // A group can have thousands of services: what is below the page is not laid out, but for one line that shows that there
     // is more.
     let (room, end) = (usize::from(area.width).saturating_sub(2), screen.top.saturating_add(page + 1));
-    let lines = image_lines(cluster, model, theme, screen, text, (room, end));
+    let lines = image_lines(model, theme, screen, text, (room, end));
     let mut pen = LineBuilder::new(theme, room);
     pen.gap(1).put(StyleRole::TableHeader, HEADING);
     if text.is_unchecked() {
@@ -120,9 +111,7 @@ fn images(
     draw(frame, area, 0, &pen.line());
     let page = page.saturating_sub(1);
     let top = screen.top.min(lines.len().saturating_sub(page));
-    for (row, line) in lines.iter().skip(top).take(page).enumerate() {
-        draw(frame, area, row + 1, line);
-    }
+    draw_lines(frame, area, 1, lines.iter().skip(top).take(page));
 }
 
 const HEADING: &str = "EFFECTIVE IMAGES";
@@ -130,14 +119,12 @@ const HEADING: &str = "EFFECTIVE IMAGES";
 /// Returns the number of lines below the heading of the effective images in this area.
 pub(crate) fn images_length(model: &Model, screen: &PinsState, area: Rect) -> usize {
     let Some(text) = &screen.text else { return 0 };
-    let cluster = &model.clusters[screen.cluster];
     let room = usize::from(area.width).saturating_sub(2);
-    image_lines(cluster, model, &model.config.theme, screen, text, (room, usize::MAX)).len()
+    image_lines(model, &model.config.theme, screen, text, (room, usize::MAX)).len()
 }
 
 /// Builds the lines of the effective images up to the line `end`, and maybe some after it.
 fn image_lines(
-    cluster: &ClusterState,
     model: &Model,
     theme: &Theme,
     screen: &PinsState,
@@ -153,7 +140,17 @@ fn image_lines(
         service(one, model, theme, room, &mut lines);
     }
     if lines.len() < end {
-        registry(cluster, model, theme, screen, text, (room, end), &mut lines);
+        let mut heading = true;
+        for (image, told) in registry_facts::summaries(&model.clusters[screen.cluster], screen, text, model.now) {
+            if std::mem::take(&mut heading) {
+                lines.extend([Line::default(), plain_line(theme, room, 1, StyleRole::TableHeader, "REGISTRY")]);
+            }
+            if lines.len() >= end {
+                break;
+            }
+            lines.push(plain_line(theme, room, 1, StyleRole::Text, &middle(&image_at(&image), room.saturating_sub(1))));
+            lines.extend(wrapped_lines(theme, room, 3, StyleRole::Dim, &told));
+        }
     }
     if lines.len() < end && !judged.running.is_empty() {
         lines.extend([Line::default(), plain_line(theme, room, 1, StyleRole::TableHeader, "IMAGES IN THE SPECS")]);
@@ -165,31 +162,6 @@ fn image_lines(
         lines.extend(finding::lines(finding, theme, room, ascii(model)));
     }
     lines
-}
-
-/// Adds the registry's answers about the pinned images, up to the line `end`.
-fn registry(
-    cluster: &ClusterState,
-    model: &Model,
-    theme: &Theme,
-    screen: &PinsState,
-    text: &EditedPins,
-    (room, end): (usize, usize),
-    lines: &mut Vec<Line<'static>>,
-) {
-    let mut heading = true;
-    for (image, told) in registry_facts::summaries(cluster, screen, text, model.now) {
-        if std::mem::take(&mut heading) {
-            lines.extend([Line::default(), plain_line(theme, room, 1, StyleRole::TableHeader, "REGISTRY")]);
-        }
-        if lines.len() >= end {
-            break;
-        }
-        lines.push(plain_line(theme, room, 1, StyleRole::Text, &middle(&image_at(&image), room.saturating_sub(1))));
-        for piece in wrapped(&told, room.saturating_sub(3)) {
-            lines.push(plain_line(theme, room, 3, StyleRole::Dim, &piece));
-        }
-    }
 }
 
 fn verdict(one: &EffectiveImageRow, ascii: bool) -> (&'static str, StyleRole) {

@@ -61,23 +61,20 @@ impl PlanState {
 
     /// Moves the cursor to the plan of the next or the previous group; returns false if there is none.
     pub(crate) fn turn(&mut self, forward: bool) -> bool {
-        let mut others = std::mem::take(&mut self.others);
         let next = match forward {
-            true if others.after.is_empty() => None,
-            true => Some(others.after.remove(0)),
-            false => others.before.pop(),
+            true if self.others.after.is_empty() => None,
+            true => Some(self.others.after.remove(0)),
+            false => self.others.before.pop(),
         };
-        let is_moved = next.is_some();
-        if let Some(next) = next {
-            let own = std::mem::replace(self, next);
-            if forward {
-                others.before.push(own);
-            } else {
-                others.after.insert(0, own);
-            }
+        let Some(mut next) = next else { return false };
+        next.others = std::mem::take(&mut self.others);
+        let own = std::mem::replace(self, next);
+        if forward {
+            self.others.before.push(own);
+        } else {
+            self.others.after.insert(0, own);
         }
-        self.others = others;
-        is_moved
+        true
     }
 
     /// Moves the cursor over the steps, parts and findings of all groups; returns whether the action was a motion.

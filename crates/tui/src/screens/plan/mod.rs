@@ -13,9 +13,8 @@ use pinnace_core::change::admission::{Consent, Freshness, Request};
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::plan::finding::{Code, Guess, Severity};
 use pinnace_core::plan::{
-    CredentialOrigin, CredentialPolicy, Goal, Plan, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget,
-    RollbackOptions, SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, check, identity,
-    plan,
+    CredentialOrigin, CredentialPolicy, Goal, PlanDraft, PlanOptions, RedeployImage, ReplicaTarget, RollbackOptions,
+    SavedPlan, Scope, Step, StepAction, StepKind, UpdateOrderOption, Values, Via, check, identity, plan,
 };
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::swarm::GroupKind;
@@ -307,12 +306,6 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     }
 }
 
-/// Formats the plan as `docker` commands, one line for each active step.
-pub(crate) fn docker_lines(plan: &Plan) -> String {
-    let lines: Vec<_> = plan.active().map(|(_, step)| step.command()).collect();
-    lines.join("\n")
-}
-
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Apply,
@@ -419,7 +412,8 @@ impl Screen for PlanState {
                 let lines = self.each().map(|plan| {
                     let name = clean(&model.clusters[plan.cluster].name);
                     let cluster = if is_one { String::new() } else { format!("# cluster {name}\n") };
-                    cluster + &docker_lines(&plan.shown.plan)
+                    let commands: Vec<_> = plan.shown.plan.active().map(|(_, step)| step.command()).collect();
+                    cluster + &commands.join("\n")
                 });
                 let text = lines.collect::<Vec<_>>().join("\n");
                 copy(model, &text, effects);
@@ -445,15 +439,17 @@ impl Screen for PlanState {
             | Action::Canary
             | Action::PullFirst
             | Action::WholeDeploy
-            | Action::AllAtOnce => {
-                choose(model, self, action);
-            }
+            | Action::AllAtOnce => choose(model, self, action),
             Action::Values => {
                 let Some(step) = self.step_with_values() else { return ActionOutcome::NotMine };
                 return ActionOutcome::Then(Intent::ShowValues { cluster: self.cluster, step: Box::new(step.clone()) });
             }
             Action::MarkAll => self.each_mut(|plan| plan.take_all_parts(model)),
-            Action::SavePlan => save(self, effects),
+            Action::SavePlan => {
+                let (goal, options, plan) = (self.goal.clone(), self.options.clone(), self.shown.plan.clone());
+                let name = format!("{}-{}", plan.group.name, plan.id);
+                effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
+            }
             Action::DetailsPane => return ActionOutcome::Then(Intent::Console(action)),
             Action::MoveUnitDown => self.move_unit(1),
             Action::MoveUnitUp => self.move_unit(-1),
@@ -463,9 +459,7 @@ impl Screen for PlanState {
                 }
             }
             Action::NextTrouble | Action::PreviousTrouble => self.next_finding(action == Action::NextTrouble),
-            _ => {
-                return ActionOutcome::handled(self.scroll(action, page / 3));
-            }
+            _ => return ActionOutcome::handled(self.scroll(action, page / 3)),
         }
         ActionOutcome::Handled
     }
@@ -551,7 +545,8 @@ impl Screen for PlanState {
 
     fn in_view(&self, model: &Model, cluster: ClusterId) -> Vec<ServiceId> {
         if self.goal.group().kind == GroupKind::Nodes {
-            return on_nodes(&self.shown.plan);
+            let tasks = self.shown.plan.steps.iter().flat_map(Step::forecast);
+            return tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect();
         }
         let plans = self.each().filter(|plan| plan.cluster == cluster);
         plans.flat_map(|plan| model.clusters[cluster].world.member_ids(plan.goal.group())).cloned().collect()
@@ -576,12 +571,6 @@ impl Screen for PlanState {
     fn click(&mut self, model: &mut Model, column: u16, row: u16) -> Option<Click> {
         item_at(model, self, model.body(), (column, row)).map(Click::item)
     }
-}
-
-/// Returns the services with a task on a node that a plan drains.
-fn on_nodes(plan: &Plan) -> Vec<ServiceId> {
-    let tasks = plan.steps.iter().flat_map(Step::forecast);
-    tasks.map(|task| task.service_id.clone()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// Acknowledges the warnings of all groups, or takes that back. Those that were not on the screen yet are shown first.
@@ -635,13 +624,6 @@ fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     });
 }
 
-/// Saves the plan to a file, to be applied later from the command line.
-fn save(screen: &PlanState, effects: &mut Vec<Effect>) {
-    let (goal, options, plan) = (screen.goal.clone(), screen.options.clone(), screen.shown.plan.clone());
-    let name = format!("{}-{}", plan.group.name, plan.id);
-    effects.push(Effect::SavePlan { name, text: SavedPlan::new(goal, options, plan).write() });
-}
-
 /// Builds the text with all details of the chosen finding, or of the chosen step with the findings about it.
 fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
@@ -671,7 +653,14 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
 /// Returns the question before the plan is applied: if steps are left out, or if the cluster is protected and nothing else was
 /// asked.
 pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: bool) -> Option<Confirmation> {
-    let mut lines = left_out(screen);
+    let mut lines = Vec::new();
+    let steps = screen.each().flat_map(|plan| &plan.shown.plan.steps);
+    let blocked: Vec<_> =
+        steps.filter(|step| step.action == StepAction::Blocked).map(|step| clean(&step.name)).collect();
+    if !blocked.is_empty() {
+        let pronoun = if blocked.len() == 1 { "it" } else { "them" };
+        lines.push(format!("Left out, because an error blocks {pronoun}: {}", blocked.join(", ")));
+    }
     let clusters = screen.clusters().into_iter().map(|cluster| &model.clusters[cluster]);
     let protected = clusters.filter(|one| is_first_question && one.guard == WriteProtection::Protected);
     lines.extend(protected.map(|one| format!("Cluster {} is protected: confirm the change.", clean(&one.name))));
@@ -688,16 +677,4 @@ pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: boo
     lines.push(String::new());
     lines.push("press enter to apply, esc to cancel".to_owned());
     Some(Confirmation { what: ActionToConfirm::Apply, title, lines })
-}
-
-/// Lists the services that applying leaves out, in a line of text.
-fn left_out(screen: &PlanState) -> Vec<String> {
-    let steps = screen.each().flat_map(|plan| &plan.shown.plan.steps);
-    let blocked: Vec<_> = steps.filter(|step| step.action == StepAction::Blocked).collect();
-    if blocked.is_empty() {
-        return Vec::new();
-    }
-    let names = blocked.iter().map(|step| clean(&step.name)).collect::<Vec<_>>().join(", ");
-    let count = blocked.len();
-    vec![format!("Left out, because an error blocks {}: {names}", if count == 1 { "it" } else { "them" })]
 }

@@ -137,11 +137,8 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         // It pauses between groups too.
         Action::StepMode if screen.each().count() > 1 => Ok(()),
         Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
-            let mut reasons = screen.each().map(|one| is_useless(model, one, action));
-            reasons
-                .try_fold(None, |first: Option<String>, why| Some(first.or(Some(why?))))
-                .flatten()
-                .map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
+            let reasons: Option<Vec<_>> = screen.each().map(|one| is_useless(model, one, action)).collect();
+            reasons.into_iter().flatten().next().map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
         }
         Action::MoveUnitDown | Action::MoveUnitUp => check_move(screen, action),
         _ => Ok(()),

@@ -31,7 +31,9 @@ use crate::model::Model;
 use crate::screens::plan::PlanState;
 use crate::screens::plan::readiness::is_blocked;
 use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, out_of_sight, plain_line, select, window};
+use crate::widgets::line_builder::{
+    LineBuilder, ascii, draw, draw_lines, out_of_sight, plain_line, select, window, wrapped_lines,
+};
 use crate::widgets::{finding, symbols};
 use crate::wrap::{middle, width, wrapped};
 
@@ -50,15 +52,11 @@ const FEW: usize = 6;
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, screen: &PlanState) {
     let room = usize::from(area.width).saturating_sub(1);
     let page = PlanView { model, theme, screen, room, names: 0, actions: 0, is_short: false, is_alone: false };
-    for (row, line) in page.heading().iter().enumerate() {
-        draw(frame, area, row, line);
-    }
+    draw_lines(frame, area, 0, page.heading());
     let (list, details) = parts(area, model, screen);
     unit_details::view(frame, details, model, theme, |page| add_selected(page, model, screen));
     let PlanList { lines, items, chosen, top, page } = PlanList::new(list, (model, theme), screen);
-    for (row, line) in lines.iter().skip(top).take(page).enumerate() {
-        draw(frame, list, row, line);
-    }
+    draw_lines(frame, list, 0, lines.iter().skip(top).take(page));
     if let Some(text) = out_of_sight(model, (top, page), lines.len()) {
         draw(frame, list, page, &plain_line(theme, room, 2, StyleRole::Key, &text));
     }
@@ -128,15 +126,14 @@ impl PlanList {
         let warnings = severities(screen).flatten().filter(|severity| *severity != Severity::Info).count();
         let lines_each = fold.saturating_sub(1) / warnings.saturating_sub(1).max(1);
         let rows = usize::from(area.height);
-        let mut form =
-            ListForm { order: if is_short { Order::StepsFirst } else { Order::WarningsFirst }, is_tight: false };
-        let mut list = Self::of(&page, form);
-        while list.last_warning(screen).is_some_and(|start| start >= fold) && !matches!(form.order, Order::Digest(_)) {
-            form.order = if form.order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest(lines_each) };
-            list = Self::of(&page, form);
+        let mut order = if is_short { Order::StepsFirst } else { Order::WarningsFirst };
+        let mut list = Self::of(&page, order, false);
+        while list.last_warning(screen).is_some_and(|start| start >= fold) && !matches!(order, Order::Digest(_)) {
+            order = if order == Order::StepsFirst { Order::WarningsFirst } else { Order::Digest(lines_each) };
+            list = Self::of(&page, order, false);
         }
         if list.lines.len() > rows && is_short && !screen.has_others() {
-            list = Self::of(&page, ListForm { is_tight: true, ..form });
+            list = Self::of(&page, order, true);
         }
         let cursor = list.items.get(list.chosen).cloned().unwrap_or_default();
         list.page = if list.lines.len() > rows { rows.saturating_sub(1) } else { rows };
@@ -147,9 +144,9 @@ impl PlanList {
         list
     }
 
-    fn of(page: &PlanView<'_>, form: ListForm) -> Self {
+    fn of(page: &PlanView<'_>, order: Order, is_tight: bool) -> Self {
         let (screen, mut list) = (page.screen, Self::default());
-        if let Order::Digest(most) = form.order {
+        if let Order::Digest(most) = order {
             list.lines.extend(screen.each().flat_map(|plan| PlanView { screen: plan, ..*page }.digest(most)));
             list.lines.push(Line::default());
         }
@@ -162,7 +159,7 @@ impl PlanList {
             if std::ptr::eq(plan, screen) {
                 list.chosen = list.items.len() + plan.row();
             }
-            list.items.extend(page.list(form, &mut list.lines));
+            list.items.extend(page.list(order, is_tight, &mut list.lines));
         }
         page.notes(&mut list.lines);
         list
@@ -173,14 +170,6 @@ impl PlanList {
         let all = self.items.iter().zip(severities(screen));
         all.filter(|(_, severity)| severity.is_some_and(|it| it != Severity::Info)).map(|(item, _)| item.start).max()
     }
-}
-
-/// The arrangement of a plan's list.
-#[derive(Clone, Copy)]
-struct ListForm {
-    order: Order,
-    /// Set if what needs no decision gets one line each.
-    is_tight: bool,
 }
 
 /// Where the warnings and errors stand.
@@ -243,15 +232,16 @@ impl<'a> PlanView<'a> {
             .collect()
     }
 
-    /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none.
-    fn list(&self, form: ListForm, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
+    /// Adds the steps and findings of the plan; returns the lines of each, or an empty place if there are none. If `is_tight`,
+    /// what needs no decision gets one line each.
+    fn list(&self, order: Order, is_tight: bool, lines: &mut Vec<Line<'static>>) -> Vec<Range<usize>> {
         let (plan, first) = (&self.screen.shown.plan, lines.len());
         let mut items = vec![first..first; self.screen.rows().max(1)];
         let (of_steps, of_findings) = items.split_at_mut(self.screen.row_of(plan.steps.len()));
         let mut findings = |is_wanted: &dyn Fn(&Finding) -> bool, lines: &mut Vec<Line<'static>>| {
             for (finding, item) in plan.findings.iter().zip(&mut *of_findings).filter(|(one, _)| is_wanted(one)) {
                 let (from, finding) = (lines.len(), self.shortened(finding));
-                if form.is_tight && finding.severity == Severity::Info {
+                if is_tight && finding.severity == Severity::Info {
                     lines.extend(finding::beginning(&finding, 1, self.theme, self.room, ascii(self.model)));
                 } else {
                     lines.extend(finding::lines(&finding, self.theme, self.room, ascii(self.model)));
@@ -264,7 +254,7 @@ impl<'a> PlanView<'a> {
                 lines.push(Line::default());
             }
         };
-        let leads = |finding: &Finding| match form.order {
+        let leads = |finding: &Finding| match order {
             Order::StepsFirst => is_about_all(finding),
             Order::WarningsFirst => finding.severity != Severity::Info,
             Order::Digest(_) => false,
@@ -274,12 +264,11 @@ impl<'a> PlanView<'a> {
         self.steps(lines, of_steps);
         paragraph(lines);
         findings(&|finding| finding.severity != Severity::Info && !leads(finding), lines);
-        if !form.is_tight {
+        if !is_tight {
             paragraph(lines);
         }
         for remark in plan.remarks() {
-            let pieces = wrapped(&remark.text, self.room.saturating_sub(4));
-            lines.extend(pieces.iter().map(|piece| plain_line(self.theme, self.room, 4, remark_role(&remark), piece)));
+            lines.extend(wrapped_lines(self.theme, self.room, 4, remark_role(&remark), &remark.text));
         }
         findings(&|finding| finding.severity == Severity::Info, lines);
         if lines.len() > first {
@@ -394,7 +383,21 @@ impl<'a> PlanView<'a> {
     fn opened(&self, at: usize, step: &Step, lines: &mut Vec<Line<'static>>) {
         let is_unfolded = self.screen.unfolded.contains(&at);
         if self.is_short || is_unfolded {
-            self.node_details(step, lines);
+            let indent = if self.room < 100 { 6 } else { INDENT };
+            for line in step.forecast_lines() {
+                let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
+                // A warning below says it already.
+                let is_said = self.screen.shown.plan.findings.iter().any(|finding| finding.message == line.why);
+                let why = if line.why.is_empty() || is_said { String::new() } else { format!(": {}", line.why) };
+                let text = format!("{}{why}", line.tasks);
+                for (at, piece) in wrapped(&text, self.room.saturating_sub(indent + FATE)).into_iter().enumerate() {
+                    let mut pen = self.pen();
+                    pen.gap(indent)
+                        .column(role, if at == 0 { line.fate } else { "" }, FATE)
+                        .put(StyleRole::Text, &piece);
+                    lines.push(pen.line());
+                }
+            }
         }
         let goes_back = self.screen.shown.plan.kind == PlanKind::Rollback;
         if !step.reasons.is_empty() && (is_unfolded || (self.is_short && goes_back)) {
@@ -409,30 +412,9 @@ impl<'a> PlanView<'a> {
         }
     }
 
-    /// Adds what happens to each task of a node, the worst first.
-    fn node_details(&self, step: &Step, lines: &mut Vec<Line<'static>>) {
-        let indent = if self.room < 100 { 6 } else { INDENT };
-        for line in step.forecast_lines() {
-            let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
-            // A warning below says it already.
-            let is_said = self.screen.shown.plan.findings.iter().any(|finding| finding.message == line.why);
-            let why = if line.why.is_empty() || is_said { String::new() } else { format!(": {}", line.why) };
-            let text = format!("{}{why}", line.tasks);
-            for (at, piece) in wrapped(&text, self.room.saturating_sub(indent + FATE)).into_iter().enumerate() {
-                let mut pen = self.pen();
-                pen.gap(indent).column(role, if at == 0 { line.fate } else { "" }, FATE).put(StyleRole::Text, &piece);
-                lines.push(pen.line());
-            }
-        }
-    }
-
     fn text(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
         let indent = if self.room < 100 { 6 } else { INDENT };
-        for piece in wrapped(text, self.room.saturating_sub(indent)) {
-            let mut pen = self.pen();
-            pen.gap(indent).put(role, &piece);
-            lines.push(pen.line());
-        }
+        lines.extend(wrapped_lines(self.theme, self.room, indent, role, text));
     }
 
     /// Adds notes about the plan as a whole: the pins, the reason, and the protection of the cluster.
@@ -505,19 +487,17 @@ pub(crate) fn add_selected(page: &mut DetailLines<'_>, model: &Model, screen: &P
             add_present_tasks(page, model, screen.cluster, step);
             unit_details::add_past(page, model, (screen.cluster, plan), step);
         }
-        (None, Some(finding)) => add_finding(page, finding),
-        (None, None) => {}
-    }
-}
-
-fn add_finding(page: &mut DetailLines<'_>, finding: &Finding) {
-    page.title(&clean(&finding.code), &finding.severity.to_string());
-    for (label, text) in [("about", &finding.subject), ("finding", &finding.message), ("hint", &finding.hint)] {
-        if !text.is_empty() {
-            page.fact(label, &[(StyleRole::Text, clean(text))]);
+        (None, Some(finding)) => {
+            page.title(&clean(&finding.code), &finding.severity.to_string());
+            for (label, text) in [("about", &finding.subject), ("finding", &finding.message), ("hint", &finding.hint)] {
+                if !text.is_empty() {
+                    page.fact(label, &[(StyleRole::Text, clean(text))]);
+                }
+            }
+            for (at, service) in finding.services.iter().enumerate() {
+                page.fact(if at == 0 { "services" } else { "" }, &[(StyleRole::Text, clean(service))]);
+            }
         }
-    }
-    for (at, service) in finding.services.iter().enumerate() {
-        page.fact(if at == 0 { "services" } else { "" }, &[(StyleRole::Text, clean(service))]);
+        (None, None) => {}
     }
 }

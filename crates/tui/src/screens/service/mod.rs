@@ -104,7 +104,7 @@ impl ServiceState {
 
     /// Returns the task under the cursor.
     fn chosen_task<'a>(&self, world: &'a World) -> Option<&'a Task> {
-        self.tasks(world).nth(self.scroll.at).filter(|_| self.tab == ServiceTab::Tasks)
+        if self.tab == ServiceTab::Tasks { self.tasks(world).nth(self.scroll.at) } else { None }
     }
 
     fn shell_command(&self, model: &Model) -> Option<String> {
@@ -148,7 +148,6 @@ impl Screen for ServiceState {
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
         let one = &model.clusters[self.cluster];
         let world = &one.world;
-        let task = || self.tasks(world).nth(self.scroll.at).map(|task| task.id.clone());
         let change = || {
             let span = HistoryScope::Service(self.group.clone(), self.name.clone());
             entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.slot.change.clone()))
@@ -160,7 +159,7 @@ impl Screen for ServiceState {
             });
         Selection {
             lacking_node,
-            task: if self.tab == ServiceTab::Tasks { task() } else { None },
+            task: self.chosen_task(world).map(|task| task.id.clone()),
             change: if self.tab == ServiceTab::Changes { change() } else { None },
             ..Selection::new(self.cluster, Unavailable::NotHere)
                 .with_group(&self.group)
@@ -193,10 +192,10 @@ impl Screen for ServiceState {
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         let page = page(model, self);
         match action {
-            Action::NextPane | Action::Right => turn(self, true),
-            Action::PreviousPane | Action::Left => turn(self, false),
+            Action::NextPane | Action::Right => show(self, motion::neighbour(&ServiceTab::ALL, self.tab, true)),
+            Action::PreviousPane | Action::Left => show(self, motion::neighbour(&ServiceTab::ALL, self.tab, false)),
             Action::NextTrouble | Action::PreviousTrouble => {
-                let bad: Vec<bool> = tasks_of(model, self).into_iter().map(tasks::is_bad).collect();
+                let bad: Vec<bool> = self.tasks(&model.clusters[self.cluster].world).map(tasks::is_bad).collect();
                 self.tab = ServiceTab::Tasks;
                 to_next(&mut self.scroll, &bad, page, action == Action::NextTrouble);
             }
@@ -270,15 +269,10 @@ impl Screen for ServiceState {
         let unread = changes.filter(|entry| entry.record.is_none());
         let mut wants: BTreeSet<_> =
             unread.take(RECORDS).map(|entry| FactQuery::Record(entry.slot.change.clone())).collect();
-        if let Some(service) = model
-            .world()
-            .services
-            .get(&self.service)
-            .filter(|_| matches!(self.tab, ServiceTab::Settings | ServiceTab::Placement))
-        {
-            wants.extend(network_queries(model.world(), service));
-        }
         if let Some(service) = model.world().services.get(&self.service) {
+            if matches!(self.tab, ServiceTab::Settings | ServiceTab::Placement) {
+                wants.extend(network_queries(model.world(), service));
+            }
             let chosen = self.chosen_task(model.world()).filter(|task| health_check::is_suspect(service, task));
             let suspects = health_check::suspect(model.world(), service).into_iter().chain(chosen);
             wants.extend(suspects.map(|task| FactQuery::Checkup(task.id.clone())));
@@ -308,12 +302,6 @@ pub(crate) fn page(model: &Model, screen: &ServiceState) -> usize {
     usize::from(layout::titled(model.body(), summary_rows(model, screen)).list.height.saturating_sub(2))
 }
 
-fn turn(screen: &mut ServiceState, forward: bool) {
-    let at = ServiceTab::ALL.iter().position(|tab| *tab == screen.tab).unwrap_or(0);
-    let step = if forward { 1 } else { ServiceTab::ALL.len() - 1 };
-    show(screen, ServiceTab::ALL[(at + step) % ServiceTab::ALL.len()]);
-}
-
 fn show(screen: &mut ServiceState, tab: ServiceTab) {
     (screen.tab, screen.scroll, screen.placement) = (tab, ListState::default(), None);
 }
@@ -326,30 +314,24 @@ fn is_on_other_nodes(model: &Model, screen: &ServiceState) -> bool {
 
 /// Returns the number of lines in the tab.
 fn length(model: &Model, screen: &ServiceState) -> usize {
-    let cluster = &model.clusters[screen.cluster];
+    let world = &model.clusters[screen.cluster].world;
     match screen.tab {
-        ServiceTab::Tasks => cluster.world.tasks(&screen.service).len(),
-        ServiceTab::Settings => cluster
-            .world
-            .services
-            .get(&screen.service)
-            .map_or(0, |service| service_settings::settings(&cluster.world, service).len()),
+        ServiceTab::Tasks => world.tasks(&screen.service).len(),
+        ServiceTab::Settings => {
+            world.services.get(&screen.service).map_or(0, |service| service_settings::settings(world, service).len())
+        }
         ServiceTab::Changes => {
             let span = HistoryScope::Service(screen.group.clone(), screen.name.clone());
-            timeline::entries(&cluster.world, &span).len()
+            timeline::entries(world, &span).len()
         }
         ServiceTab::Placement => placement::lines(model, screen).len(),
     }
 }
 
-fn tasks_of<'a>(model: &'a Model, screen: &ServiceState) -> Vec<&'a Task> {
-    screen.tasks(&model.clusters[screen.cluster].world).collect()
-}
-
 /// Builds the text with all details of the chosen task.
 fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
     let found = if screen.tab == ServiceTab::Tasks { screen.scroll.at } else { 0 };
-    let task = tasks_of(model, screen).get(found).copied()?;
+    let task = screen.tasks(&model.clusters[screen.cluster].world).nth(found)?;
     Some(task_dialog(&model.clusters[screen.cluster], task, &screen.name, model.offset))
 }
 

@@ -1,7 +1,7 @@
 //! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
 
 use pinnace_core::diagnosis::placement::{
-    ConditionState, NodeSuitability, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
+    ConditionState, NodeVerdict, PlacementCondition, PlacementDiagnosis, PlacementRemedy, RemedyAction,
 };
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
@@ -135,11 +135,20 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     if let Some(remedy) = line.as_ref().and_then(|line| line.remedy(found)) {
         return vec![clean(&remedy.text), String::new(), clean(&remedy.command)];
     }
-    if let Some(node) = line.and_then(|line| match line {
-        PlacementLine::Node(at) => found.nodes.get(at),
-        _ => None,
-    }) {
-        return of_node(found, node);
+    if let Some(PlacementLine::Node(at)) = line
+        && let Some(node) = found.nodes.get(at)
+    {
+        let mut text = vec![format!("{}: {}", clean(&node.name), verdict(node.verdict))];
+        for (at, (condition, check)) in found.conditions.iter().zip(&node.checks).enumerate() {
+            let state = match check.state {
+                ConditionState::Met => "met",
+                ConditionState::Refused if node.counted_by == Some(at) => "not met; the engine counts the node by this",
+                ConditionState::Refused => "not met",
+                ConditionState::Unknown => "not known",
+            };
+            text.push(format!("{:<24} {} · {state}", clean(&condition.to_string()), clean(&check.detail)));
+        }
+        return text;
     }
     let mut text = Vec::new();
     for reason in &found.pending {
@@ -152,20 +161,6 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     }
     text.extend(found.notes.iter().map(|note| clean(note)));
     if text.is_empty() { vec!["no task waits for a node".to_owned()] } else { text }
-}
-
-fn of_node(found: &PlacementDiagnosis, node: &NodeSuitability) -> Vec<String> {
-    let mut text = vec![format!("{}: {}", clean(&node.name), verdict(node.verdict))];
-    for (at, (condition, check)) in found.conditions.iter().zip(&node.checks).enumerate() {
-        let state = match check.state {
-            ConditionState::Met => "met",
-            ConditionState::Refused if node.counted_by == Some(at) => "not met; the engine counts the node by this",
-            ConditionState::Refused => "not met",
-            ConditionState::Unknown => "not known",
-        };
-        text.push(format!("{:<24} {} · {state}", clean(&condition.to_string()), clean(&check.detail)));
-    }
-    text
 }
 
 /// Describes a verdict in a clause.

@@ -25,9 +25,10 @@ use crate::model::timeline::{self, HistoryScope};
 use crate::model::{Model, ago, tasks};
 use crate::screens::service::{ServiceState, ServiceTab, lines_of, placement_view, summary_rows};
 use crate::widgets::detail_lines::{StyledText, SummaryLine};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line, select};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw, draw_lines, plain_line, select};
 use crate::widgets::table::{Column, TableColumns};
 use crate::widgets::tasks::{put_error, task_image};
+use crate::widgets::timeline_table::TimelineRow;
 use crate::widgets::{service_facts, symbols, timeline_table};
 
 /// Draws the service screen.
@@ -38,19 +39,20 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     let rows = parts.summary;
     if let Some(service) = cluster.world.services.get(&screen.service) {
         let facts = service_facts::facts(cluster, service, &screen.group, model);
-        for (at, line) in facts.iter().flat_map(|fact| fact_lines(fact, theme, room)).enumerate() {
-            draw(frame, rows, at, &line);
-        }
+        draw_lines(frame, rows, 0, facts.iter().flat_map(|fact| fact_lines(fact, theme, room)));
     } else {
-        draw(
-            frame,
-            rows,
-            0,
-            &plain_line(theme, room, 1, StyleRole::Failing, "This service is gone. Its changes list what it ran."),
-        );
+        let text = "This service is gone. Its changes list what it ran.";
+        draw(frame, rows, 0, &plain_line(theme, room, 1, StyleRole::Failing, text));
     }
     let list = parts.list;
-    tabs(frame, list, screen, theme);
+    let mut pen = LineBuilder::new(theme, usize::from(list.width));
+    pen.gap(1);
+    for tab in ServiceTab::ALL {
+        let chosen = tab == screen.tab;
+        let text = if chosen { format!("[{}]", tab.title()) } else { format!(" {} ", tab.title().to_lowercase()) };
+        pen.put(if chosen { StyleRole::Title } else { StyleRole::Dim }, &text).gap(1);
+    }
+    draw(frame, list, 0, &pen.line());
     let page = usize::from(list.height.saturating_sub(2));
     let inner = Rect { y: list.y + 2, height: list.height.saturating_sub(2), ..list };
     let paged = |(heading, lines): (Line<'static>, Vec<Line<'static>>)| {
@@ -58,9 +60,33 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
         (heading, (top, lines.into_iter().skip(top).take(page).collect()))
     };
     let (heading, (top, lines)) = match screen.tab {
-        ServiceTab::Tasks => task_lines(cluster, screen, model, theme, (room, page)),
+        ServiceTab::Tasks => {
+            let table = tasks_table(cluster, model, (cluster.world.tasks(&screen.service), room));
+            let (all, order) = (cluster.world.tasks(&screen.service), screen.task_order(&cluster.world));
+            let task = |at: usize| all.get(*order.get(at)?);
+            let place = |at: usize| task(at).map(|task| tasks::place(&cluster.world, task));
+            let row = |at: usize| Some(TaskRow { task: task(at)?, first: at == 0 || place(at - 1) != place(at) });
+            let top = first_line(screen, page, order.len());
+            let mut lines: Vec<_> = (top..top + page).filter_map(row).map(|row| table.line(&row, theme)).collect();
+            if order.is_empty() {
+                let is_gone = !cluster.world.services.contains_key(&screen.service);
+                let is_known = is_gone || cluster.world.knows_history(&screen.service);
+                lines.push(nothing(if is_known { "no tasks" } else { "reading its tasks …" }, theme, room));
+            }
+            (table.heading(theme), (top, lines))
+        }
         ServiceTab::Settings => paged((Line::default(), setting_lines(cluster, screen, theme, room))),
-        ServiceTab::Changes => paged(change_lines(cluster, screen, model, theme, room)),
+        ServiceTab::Changes => {
+            let span = HistoryScope::Service(screen.group.clone(), screen.name.clone());
+            let entries = timeline::entries(&cluster.world, &span);
+            let table = timeline_table::table(model, room, None);
+            let rows = entries.into_iter().map(|entry| TimelineRow { entry, sign: "", summary: String::new() });
+            let mut lines: Vec<_> = rows.map(|row| table.line(&row, theme)).collect();
+            if lines.is_empty() {
+                lines.push(nothing(timeline_table::why_empty(&cluster.world, &span).1, theme, room));
+            }
+            paged((table.heading(theme), lines))
+        }
         ServiceTab::Placement => paged(placement_view::view(screen, model, theme, room)),
     };
     draw(frame, list, 1, &heading);
@@ -72,23 +98,9 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, theme: &Theme, scr
     }
 }
 
-/// The lines of a tab that are in view, with the number of lines above them.
-type TabPage = (usize, Vec<Line<'static>>);
-
 /// Returns the first of `total` lines that is in view. The page may be lower than at the last motion.
 fn first_line(screen: &ServiceState, page: usize, total: usize) -> usize {
     layout::scrolled(screen.scroll.top, (screen.scroll.at, 1), page, total)
-}
-
-fn tabs(frame: &mut Frame<'_>, area: Rect, screen: &ServiceState, theme: &Theme) {
-    let mut pen = LineBuilder::new(theme, usize::from(area.width));
-    pen.gap(1);
-    for tab in ServiceTab::ALL {
-        let chosen = tab == screen.tab;
-        let text = if chosen { format!("[{}]", tab.title()) } else { format!(" {} ", tab.title().to_lowercase()) };
-        pen.put(if chosen { StyleRole::Title } else { StyleRole::Dim }, &text).gap(1);
-    }
-    draw(frame, area, 0, &pen.line());
 }
 
 /// Builds the lines of a fact.
@@ -103,28 +115,6 @@ fn fact_lines(fact: &SummaryLine, theme: &Theme, room: usize) -> Vec<Line<'stati
         pen.line()
     };
     lines.map(line).collect()
-}
-
-fn task_lines(
-    cluster: &ClusterState,
-    screen: &ServiceState,
-    model: &Model,
-    theme: &Theme,
-    (room, page): (usize, usize),
-) -> (Line<'static>, TabPage) {
-    let table = tasks_table(cluster, model, (cluster.world.tasks(&screen.service), room));
-    let (all, order) = (cluster.world.tasks(&screen.service), screen.task_order(&cluster.world));
-    let task = |at: usize| all.get(*order.get(at)?);
-    let place = |at: usize| task(at).map(|task| tasks::place(&cluster.world, task));
-    let row = |at: usize| Some(TaskRow { task: task(at)?, first: at == 0 || place(at - 1) != place(at) });
-    let top = first_line(screen, page, order.len());
-    let mut lines: Vec<_> = (top..top + page).filter_map(row).map(|row| table.line(&row, theme)).collect();
-    if order.is_empty() {
-        let is_gone = !cluster.world.services.contains_key(&screen.service);
-        let is_known = is_gone || cluster.world.knows_history(&screen.service);
-        lines.push(nothing(if is_known { "no tasks" } else { "reading its tasks …" }, theme, room));
-    }
-    (table.heading(theme), (top, lines))
 }
 
 /// Builds the line that stands for an empty list.
@@ -196,26 +186,4 @@ fn setting_lines(cluster: &ClusterState, screen: &ServiceState, theme: &Theme, r
         pen.line()
     };
     settings.iter().map(line).collect()
-}
-
-fn change_lines(
-    cluster: &ClusterState,
-    screen: &ServiceState,
-    model: &Model,
-    theme: &Theme,
-    room: usize,
-) -> (Line<'static>, Vec<Line<'static>>) {
-    let span = HistoryScope::Service(screen.group.clone(), screen.name.clone());
-    let entries = timeline::entries(&cluster.world, &span);
-    let table = timeline_table::table(model, room, None);
-    let mut lines: Vec<_> = entries
-        .iter()
-        .map(|entry| {
-            table.line(&timeline_table::TimelineRow { entry: *entry, sign: "", summary: String::new() }, theme)
-        })
-        .collect();
-    if lines.is_empty() {
-        lines.push(nothing(timeline_table::why_empty(&cluster.world, &span).1, theme, room));
-    }
-    (table.heading(theme), lines)
 }

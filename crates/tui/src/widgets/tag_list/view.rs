@@ -18,7 +18,7 @@ use ratatui::text::Line;
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::model::clusters::ClusterState;
-use crate::widgets::line_builder::{LineBuilder, draw, select};
+use crate::widgets::line_builder::{LineBuilder, draw_lines, select};
 use crate::widgets::popup::boxed;
 use crate::widgets::tag_list::{Completion, CompletionState, KEYWORD, descriptions};
 use crate::wrap::{end, left_middle, middle, width, wrapped};
@@ -95,9 +95,7 @@ impl CompletionLines {
         }
         let outer = Rect { x: area.x + INDENT, y, width: area.width.saturating_sub(INDENT + 1), height };
         let inner = boxed(frame, outer, model, theme, &self.title);
-        for (at, line) in self.lines.iter().enumerate() {
-            draw(frame, inner, at, line);
-        }
+        draw_lines(frame, inner, 0, &self.lines);
         if let Some(at) = self.chosen {
             select(frame, inner, at, 1, theme, true);
         }

@@ -27,6 +27,7 @@ impl<'a> ChangeView<'a> {
     fn outcome(&self, state: ChangeState) -> (&'static str, String) {
         let is_of_nodes = self.noun() == "node";
         let is_removal = self.seen.plan.is_some_and(Plan::is_irreversible);
+        let has_rolled_back = self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack);
         // A change in several clusters has a way back in each.
         let cluster = clean(self.model.clusters[self.screen.cluster].title());
         let place = if self.model.all_clusters { format!(" in {cluster}") } else { String::new() };
@@ -55,7 +56,7 @@ impl<'a> ChangeView<'a> {
             }
             ChangeState::Done => return ("Done", format!("press esc to close, or R to plan a rollback{place}")),
             ChangeState::Failed => ("Failed: no service has the new spec", "press D for the cause, or l for its logs"),
-            ChangeState::RolledBackByUser if !self.has_rolled_back() => {
+            ChangeState::RolledBackByUser if !has_rolled_back => {
                 ("Ended: no service has the new spec", "press esc to close")
             }
             ChangeState::RolledBackByUser => ("Rolled back: no service has the new spec", "press esc to close"),
@@ -130,7 +131,14 @@ impl<'a> ChangeView<'a> {
         if let Some(rest) = local.and_then(|local| local.not_applied.as_ref()) {
             self.say(StyleRole::Warning, &format!("Not applied to {}.", clean(rest)), lines);
         }
-        self.attention_after_end(lines);
+        self.attention(&self.touched().collect(), lines);
+        for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
+            self.edited_since(*at, lines);
+        }
+        self.sentence(&self.down_on_active_nodes(), ("is still down", "are still down"), lines);
+        if let Some(uneven) = self.screen.uneven(self.model) {
+            self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
+        }
         if state == ChangeState::Done {
             let is_managed = self.model.clusters[self.screen.cluster].world.managed(&self.screen.group).is_some();
             let key =
@@ -179,10 +187,6 @@ impl<'a> ChangeView<'a> {
     fn offers_rollback(&self) -> bool {
         self.model.focus.dialog.is_some()
             || self.screen.resolve(self.model, &self.screen.selection(self.model), Action::Rollback).is_ok()
-    }
-
-    fn has_rolled_back(&self) -> bool {
-        self.seen.progress.steps.iter().any(|step| step.state == StepState::RolledBack)
     }
 
     /// Returns whether another client replaced everything that the change left in its services.
@@ -253,18 +257,6 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Adds which services that the change touched need attention, and which of them another client changed since.
-    pub(crate) fn attention_after_end(&self, lines: &mut Vec<Line<'static>>) {
-        self.attention(&self.touched().collect(), lines);
-        for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
-            self.edited_since(*at, lines);
-        }
-        self.sentence(&self.down_on_active_nodes(), ("is still down", "are still down"), lines);
-        if let Some(uneven) = self.screen.uneven(self.model) {
-            self.say(StyleRole::Waiting, &format!("The {}.", uneven.describe()), lines);
-        }
-    }
-
     /// Returns the services without a running task that wait for a node which the change activated, or start on it. The
     /// change itself is done as soon as the node takes tasks.
     fn down_on_active_nodes(&self) -> Vec<String> {
@@ -331,7 +323,7 @@ impl<'a> ChangeView<'a> {
         self.seen.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
     }
 
-    fn unit_of(&self, at: usize) -> Option<&'a Step> {
+    pub(super) fn unit_of(&self, at: usize) -> Option<&'a Step> {
         self.seen.plan.and_then(|plan| plan.steps.get(at))
     }
 }

@@ -17,10 +17,10 @@ use crate::config::StyleRole;
 use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::{ChangeView, span};
 use crate::widgets::detail_lines::DetailLines;
-use crate::widgets::line_builder::ascii;
+use crate::widgets::line_builder::{ascii, plain_line, wrapped_lines};
 use crate::widgets::symbols;
 use crate::widgets::unit_details::{self, StepView};
-use crate::wrap::{middle, right, width, wrapped};
+use crate::wrap::{middle, right, width};
 
 /// The height from which the details have room for the last changes of a service.
 const TALL: u16 = 45;
@@ -33,7 +33,7 @@ const UNFOLLOWED: &str = "not followed to its end";
 impl ChangeView<'_> {
     /// Adds the lines of a step: its images and state, its steps, its notes, and its tasks while it has the focus.
     pub(crate) fn unit(&self, at: usize, step: &StepProgress, focus: bool, lines: &mut Vec<Line<'static>>) {
-        let planned = self.seen.plan.and_then(|plan| plan.steps.get(at));
+        let planned = self.unit_of(at);
         let (sign, role) = symbols::unit(step.state, ascii(self.model));
         let mut pen = self.pen();
         let does = self.does(at);
@@ -63,16 +63,17 @@ impl ChangeView<'_> {
             StepState::Updating | StepState::RollingBack if self.seen.is_left_open() => IN_DOUBT,
             StepState::Updating | StepState::RollingBack if self.seen.has_ended() => UNFOLLOWED,
             StepState::Untouched if self.seen.progress.ended.is_some() => "untouched",
-            state => label(state),
+            StepState::Untouched => "not started",
+            StepState::Updating => "updating",
+            StepState::Done => "done",
+            StepState::RollingBack => "rolling back",
+            StepState::RolledBack => "rolled back",
+            StepState::Failed => "failed",
+            StepState::Superseded => "superseded",
         };
         pen.until(self.room.saturating_sub(width(word))).put(role, word);
         lines.push(pen.line());
-        self.below_unit((at, step), word, focus, lines);
-    }
 
-    /// Adds what stands below the line of a step, whose state is shown as `word`.
-    fn below_unit(&self, (at, step): (usize, &StepProgress), word: &str, focus: bool, lines: &mut Vec<Line<'static>>) {
-        let planned = self.seen.plan.and_then(|plan| plan.steps.get(at));
         let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.comparison_query()?);
         let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == "held");
         if !step.phases.is_empty() && comparison.is_none() {
@@ -81,25 +82,24 @@ impl ChangeView<'_> {
         if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
             self.below(StyleRole::Text, checked, lines);
         }
-        if let Some(now) = planned
-            .filter(|_| word == IN_DOUBT || word == UNFOLLOWED || (word == "held" && comparison.is_none()))
-            .and_then(|planned| self.present(planned))
+        if (word == IN_DOUBT || word == UNFOLLOWED || (word == "held" && comparison.is_none()))
+            && let Some(now) = planned.and_then(|planned| self.present(planned))
         {
             self.below(StyleRole::Text, &now, lines);
         }
         for note in &step.notes {
             self.below(StyleRole::Waiting, &format!("note: {}", clean(note)), lines);
         }
-        if let Some(Problem { why, hint }) = step.failure.as_ref().filter(|_| !self.is_asked(at)) {
+        if let Some(Problem { why, hint }) = &step.failure
+            && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
+        {
             self.below(StyleRole::Failing, &clean(why), lines);
             self.below(StyleRole::Hint, &format!("hint: {}", clean(hint)), lines);
         }
         if let Some(comparison) = comparison {
             let last = comparison.last_lines.iter().map(|line| (StyleRole::Dim, format!("new task: {line}")));
             for (role, text) in comparison.lines().map(|line| (StyleRole::Text, line)).chain(last) {
-                let mut pen = self.pen();
-                pen.gap(7).put(role, &text);
-                lines.push(pen.line());
+                lines.push(plain_line(self.theme, self.room, 7, role, &text));
             }
         } else if focus && step.ended.is_none() {
             step.log
@@ -164,13 +164,6 @@ impl ChangeView<'_> {
         let update = update.map(|text| format!(" · Docker: {text}")).unwrap_or_default();
         let tasks = world.health(&service.id).map(|health| format!(" · {}/{} running", health.fresh, health.desired));
         Some(format!("now on {}{update}{}", image_at(service.image()), tasks.unwrap_or_default()))
-    }
-
-    fn is_asked(&self, at: usize) -> bool {
-        let asking = self.seen.progress.asking.as_ref();
-        asking.is_some_and(|asking| {
-            *asking == Question::Failed { unit: at } || *asking == Question::Superseded { unit: at }
-        })
     }
 
     /// Formats `from → to` in the step's current direction; if that is too long, only `→ to`.
@@ -252,11 +245,7 @@ impl ChangeView<'_> {
         let began = unit.steps().first().map(|(_, from, _)| *from);
         // What ended before the step began has nothing to do with it.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
-        let marks = self
-            .seen
-            .plan
-            .and_then(|plan| plan.steps.get(at))
-            .map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
+        let marks = self.unit_of(at).map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
         for task in unit.tasks.iter().filter(|task| !is_old(task)).take(self.tasks) {
             // A rollback leaves alone what the update had not reached. The two times are of different clocks.
             let before = task.since.zip(began).map(|(since, began)| began.since(since));
@@ -272,13 +261,10 @@ impl ChangeView<'_> {
     fn with_node_down(&self, task: &TaskLine) -> Option<TaskLine> {
         let world = &self.model.clusters[self.screen.cluster].world;
         let is_down = world.nodes.values().any(|node| node.state == NodeState::Down && node.hostname == task.node);
-        let lost = |task: &TaskLine| TaskLine {
-            state: "not known".into(),
-            since: None,
-            error: "node down".into(),
-            ..task.clone()
-        };
-        (is_down && !task.is_over()).then(|| lost(task))
+        if !is_down || task.is_over() {
+            return None;
+        }
+        Some(TaskLine { state: "not known".into(), since: None, error: "node down".into(), ..task.clone() })
     }
 
     /// Builds the line of a task, marked by whether it is what the step leads to, in either direction.
@@ -303,29 +289,12 @@ impl ChangeView<'_> {
     }
 
     fn below(&self, role: StyleRole, text: &str, lines: &mut Vec<Line<'static>>) {
-        for piece in wrapped(text, self.room.saturating_sub(7)) {
-            let mut pen = self.pen();
-            pen.gap(7).put(role, &piece);
-            lines.push(pen.line());
-        }
+        lines.extend(wrapped_lines(self.theme, self.room, 7, role, text));
     }
 }
 
 /// The most that the clocks of a manager and of this machine are expected to differ.
 const CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);
-
-/// Returns this screen's word for a step state.
-fn label(state: StepState) -> &'static str {
-    match state {
-        StepState::Untouched => "not started",
-        StepState::Updating => "updating",
-        StepState::Done => "done",
-        StepState::RollingBack => "rolling back",
-        StepState::RolledBack => "rolled back",
-        StepState::Failed => "failed",
-        StepState::Superseded => "superseded",
-    }
-}
 
 /// Formats the duration of a step: `0.2s`, `01:12`.
 fn short(took: Duration) -> String {

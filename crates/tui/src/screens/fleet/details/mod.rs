@@ -2,7 +2,7 @@
 
 pub(crate) mod strip;
 
-use crate::widgets::line_builder::{ascii, draw, edge};
+use crate::widgets::line_builder::{ascii, draw, draw_lines, edge};
 use crate::widgets::timeline_table::add_entries;
 use pinnace_core::history::timeline;
 use pinnace_core::image::{ImageRef, digest_of, image_at};
@@ -77,9 +77,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     add_selected(&mut page, model, fleet, rows);
     let hidden = page.lines.len().saturating_sub(rows);
     let shown = if hidden > 0 { rows.saturating_sub(1) } else { rows };
-    for (at, line) in page.lines.iter().take(shown).enumerate() {
-        draw(frame, inner, at, line);
-    }
+    draw_lines(frame, inner, 0, page.lines.iter().take(shown));
     if hidden > 0 {
         let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
         let key = key.map(|key| format!("; {key} opens it")).unwrap_or_default();

@@ -20,7 +20,7 @@ use crate::model::tasks::{self, short_error};
 use crate::model::{Model, ago};
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
-use crate::widgets::line_builder::{LineBuilder, ascii, draw, plain_line};
+use crate::widgets::line_builder::{LineBuilder, ascii, draw_lines, plain_line};
 use crate::widgets::symbols;
 use crate::widgets::tasks::task_image;
 use crate::wrap::middle;
@@ -37,9 +37,7 @@ pub fn strip(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &FleetStat
         FocusedPane::Nodes => nodes(model, fleet).get(fleet.node).map(|node| of_node(node, model, theme, room)),
         _ => fleet.row().map(|row| of_row(row, model, theme, room, most)),
     };
-    for (at, line) in lines.unwrap_or_default().iter().take(most).enumerate() {
-        draw(frame, area, at + 1, line);
-    }
+    draw_lines(frame, area, 1, lines.unwrap_or_default().iter().take(most));
 }
 
 fn of_row(row: &FleetRow, model: &Model, theme: &Theme, room: usize, most: usize) -> Vec<Line<'static>> {

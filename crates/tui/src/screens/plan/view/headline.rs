@@ -6,7 +6,7 @@ use pinnace_core::change::admission::Freshness;
 use pinnace_core::image::image_at;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::finding::Guess;
-use pinnace_core::plan::{CredentialOrigin, Plan};
+use pinnace_core::plan::{CredentialOrigin, ImageStep, Plan};
 use pinnace_core::swarm::world::ConnectionState;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
@@ -16,7 +16,6 @@ use ratatui::text::Line;
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::changes::PauseMode;
-use crate::model::clusters::ClusterId;
 use crate::screens::plan::view::PlanView;
 use crate::screens::plan::{AcknowledgementState, PlanState};
 use crate::wrap::{end, width};
@@ -26,20 +25,27 @@ impl PlanView<'_> {
     pub(crate) fn heading(&self) -> [Line<'static>; 2] {
         let has_others = self.screen.has_others();
         let title = if has_others { self.groups_title() } else { self.title() };
-        let headline = self.silent_cluster();
-        [title, headline.unwrap_or_else(|| if has_others { self.groups_headline() } else { self.headline() })]
+        let mut pen = self.pen();
+        pen.gap(1);
+        if let Some(name) = self.silent_cluster() {
+            pen.put(StyleRole::Waiting, &format!("cluster {name} does not answer; nothing can be applied now"));
+        } else if let Freshness::Stale(_) = self.worst().fresh {
+            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
+        } else if has_others {
+            self.groups_summary(&mut pen);
+        } else {
+            self.summary(&mut pen);
+        }
+        [title, pen.line()]
     }
 
-    /// Builds the line that names a cluster of the plans that does not answer: no other obstacle matters then.
-    fn silent_cluster(&self) -> Option<Line<'static>> {
+    /// Names a cluster of the plans that does not answer: no other obstacle matters then.
+    fn silent_cluster(&self) -> Option<String> {
         // Beside others that can be applied, a plan that is left out needs no cluster.
         let has_work = !self.screen.each().all(PlanState::is_left_out);
         let plans = self.screen.each().filter(|plan| !(has_work && plan.is_left_out()));
         let mut clusters = plans.map(|plan| &self.model.clusters[plan.cluster]);
-        let name = clean(clusters.find(|one| matches!(one.world.link, ConnectionState::Lost { .. }))?.title());
-        let mut pen = self.pen();
-        pen.gap(1).put(StyleRole::Waiting, &format!("cluster {name} does not answer; nothing can be applied now"));
-        Some(pen.line())
+        Some(clean(clusters.find(|one| matches!(one.world.link, ConnectionState::Lost { .. }))?.title()))
     }
 
     /// Builds the title line of several plans: their number, and the staleness of the worst.
@@ -65,24 +71,18 @@ impl PlanView<'_> {
         self.screen.worst(|cluster| self.model.clusters[cluster].world.link == ConnectionState::Live)
     }
 
-    /// Builds the summary line of several plans: what they change together, and what the operator has to acknowledge.
-    fn groups_headline(&self) -> Line<'static> {
-        let mut pen = self.pen();
-        pen.gap(1);
-        if let Freshness::Stale(_) = self.worst().fresh {
-            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
-            return pen.line();
-        }
+    /// Adds the summary of several plans: what they change together, and what the operator has to acknowledge.
+    fn groups_summary(&self, pen: &mut LineBuilder<'_>) {
         let plans = || self.screen.each().map(|one| &one.shown.plan);
         let units = plans().map(|plan| plan.active().count()).sum::<usize>();
         if units == 0 && self.worst().fresh == Freshness::Incomplete {
             pen.put(StyleRole::Waiting, &waits(self.worst()));
-            return pen.line();
+            return;
         }
         if self.screen.each().all(PlanState::is_left_out) {
             // The lines of the groups say why.
             pen.put(StyleRole::Text, "nothing to apply in any group");
-            return pen.line();
+            return;
         }
         let groups = plans().filter(|plan| plan.active().next().is_some()).count();
         let place = match self.screen.clusters().len() {
@@ -93,10 +93,9 @@ impl PlanView<'_> {
         let text = format!("{units} {} in {place}", plural(units, "service"));
         pen.put(StyleRole::Text, &text);
         if let Some(plan) = plans().find(|plan| plan.unchecked().next().is_some()) {
-            self.unchecked(plan, &mut pen);
+            self.unchecked(plan, pen);
         }
-        self.warnings(plans().map(Plan::warnings).sum(), &mut pen);
-        pen.line()
+        self.warnings(plans().map(Plan::warnings).sum(), pen);
     }
 
     /// Builds the line above the steps of one of several groups.
@@ -139,23 +138,17 @@ impl PlanView<'_> {
 
     /// Describes whether a plan matches the swarm.
     fn staleness(&self, plan: &PlanState) -> (String, StyleRole) {
+        let world = &self.model.clusters[plan.cluster].world;
         match &plan.fresh {
             Freshness::Incomplete => ("incomplete".to_owned(), StyleRole::Dim),
-            Freshness::UpToDate => self.last_match(plan.cluster),
+            Freshness::UpToDate => match world.heard {
+                Some(heard) if world.link != ConnectionState::Live => {
+                    (format!("matched the swarm {} ago", age(self.model.now.since(heard))), StyleRole::Waiting)
+                }
+                _ => ("up to date".to_owned(), StyleRole::Dim),
+            },
             Freshness::Checking => ("something changed, checking …".to_owned(), StyleRole::Waiting),
             Freshness::Stale(moved) => (format!("stale: {moved}"), StyleRole::Failing),
-        }
-    }
-
-    /// Says when the plan matched the swarm: now, as long as the swarm answers.
-    fn last_match(&self, cluster: ClusterId) -> (String, StyleRole) {
-        let world = &self.model.clusters[cluster].world;
-        match world.heard.filter(|_| world.link != ConnectionState::Live) {
-            Some(heard) => {
-                let text = format!("matched the swarm {} ago", age(self.model.now.since(heard)));
-                (text, StyleRole::Waiting)
-            }
-            None => ("up to date".to_owned(), StyleRole::Dim),
         }
     }
 
@@ -163,18 +156,6 @@ impl PlanView<'_> {
     fn waited(&self) -> String {
         let waited = self.screen.waits.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
         waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
-    }
-
-    /// Builds the summary line: the plan's effect and options, or what an incomplete plan waits for.
-    fn headline(&self) -> Line<'static> {
-        let mut pen = self.pen();
-        pen.gap(1);
-        if let Freshness::Stale(_) = self.screen.fresh {
-            pen.put(StyleRole::Hint, "press ctrl-r to plan again; a stale plan cannot be applied");
-        } else {
-            self.summary(&mut pen);
-        }
-        pen.line()
     }
 
     fn summary(&self, pen: &mut LineBuilder<'_>) {
@@ -185,16 +166,23 @@ impl PlanView<'_> {
         }
         pen.put(StyleRole::Text, &plan.headline());
         if plan.active().next().is_some() {
-            let step = match self.screen.stepping {
-                PauseMode::On => Some("pauses after each step"),
-                PauseMode::Off if plan.active().all(|(_, step)| step.goes_together()) => Some("watched together"),
-                PauseMode::Off => None,
-            };
-            if let Some(step) = step {
-                pen.separate().put(StyleRole::Text, step);
+            if self.screen.stepping == PauseMode::On {
+                pen.separate().put(StyleRole::Text, "pauses after each step");
+            } else if plan.active().all(|(_, step)| step.goes_together()) {
+                pen.separate().put(StyleRole::Text, "watched together");
             }
-            for choice in choices(self.screen) {
-                pen.separate().put(StyleRole::Accent, choice);
+            let images = || plan.image_updates().map(|placed| placed.image);
+            for (is_on, option) in [
+                (images().any(|image| image.pace.is_some_and(|pace| pace.all_at_once)), "all at once"),
+                (self.screen.options.rollback.whole_deploy, "whole deploy"),
+                (images().any(|image| image.credentials == CredentialOrigin::Operator), "sends your credentials"),
+                (images().any(ImageStep::starts_first), "start-first"),
+                (images().any(ImageStep::stops_first), "stop-first"),
+                (!plan.guesses(Guess::Allowed).is_empty(), "overrides an error"),
+            ] {
+                if is_on {
+                    pen.separate().put(StyleRole::Accent, option);
+                }
             }
         }
         self.unchecked(plan, pen);
@@ -203,17 +191,12 @@ impl PlanView<'_> {
 
     /// Adds the number of warnings, and whether the operator acknowledged them.
     fn warnings(&self, warnings: usize, pen: &mut LineBuilder<'_>) {
-        match self.screen.warnings {
-            _ if warnings == 0 => {}
-            AcknowledgementState::Missing => {
-                let noun = plural(warnings, "warning");
-                pen.separate().put(StyleRole::Warning, &format!("{warnings} {noun} to acknowledge"));
-            }
-            AcknowledgementState::Given => {
-                let noun = plural(warnings, "warning");
-                pen.separate().put(StyleRole::Text, &format!("{warnings} {noun} acknowledged"));
-            }
-        }
+        let (role, state) = match self.screen.warnings {
+            _ if warnings == 0 => return,
+            AcknowledgementState::Missing => (StyleRole::Warning, "to acknowledge"),
+            AcknowledgementState::Given => (StyleRole::Text, "acknowledged"),
+        };
+        pen.separate().put(role, &format!("{warnings} {} {state}", plural(warnings, "warning")));
     }
 
     /// Adds a note if images were not confirmed by a registry, and whether the operator accepted that.
@@ -231,27 +214,6 @@ impl PlanView<'_> {
         };
         pen.separate().put(role, &text);
     }
-}
-
-/// Lists the options that are on in the plan, in words.
-fn choices(screen: &PlanState) -> impl Iterator<Item = &'static str> {
-    let sends = screen.shown.plan.image_updates().any(|placed| placed.image.credentials == CredentialOrigin::Operator);
-    let first = screen.shown.plan.image_updates().any(|placed| placed.image.starts_first());
-    let stops = screen.shown.plan.image_updates().any(|placed| placed.image.stops_first());
-    let overrides = !screen.shown.plan.guesses(Guess::Allowed).is_empty();
-    let hurries =
-        screen.shown.plan.image_updates().any(|placed| placed.image.pace.is_some_and(|pace| pace.all_at_once));
-    [
-        (hurries, "all at once"),
-        (screen.options.rollback.whole_deploy, "whole deploy"),
-        (sends, "sends your credentials"),
-        (first, "start-first"),
-        (stops, "stop-first"),
-        (overrides, "overrides an error"),
-    ]
-    .into_iter()
-    .filter(|(on, _)| *on)
-    .map(|(_, text)| text)
 }
 
 /// Describes what an incomplete plan waits for.
