@@ -120,7 +120,7 @@ mod tests {
         let written = |frames: usize| {
             let mut bytes = Vec::new();
             let viewport = ratatui::Viewport::Fixed(ratatui::layout::Rect::new(0, 0, 20, 2));
-            let backend = FrameBackend::new(&mut bytes, ColorDepth::True);
+            let backend = FrameBackend::new(&mut bytes, ColorDepth::True, None);
             // Its end would show the cursor again.
             let mut terminal = std::mem::ManuallyDrop::new(
                 ratatui::Terminal::with_options(backend, ratatui::TerminalOptions { viewport }).unwrap(),
