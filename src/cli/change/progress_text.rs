@@ -79,7 +79,7 @@ impl Printer<'_> {
                 self.wait = known.or(Some(Wait { text, since: event.at, is_told: false }));
             }
             ChangeEventKind::Tasks { .. } | ChangeEventKind::Unit { .. } | ChangeEventKind::Phase { .. } => {
-                self.wait = None
+                self.wait = None;
             }
             _ => {}
         }

@@ -365,7 +365,7 @@ fn no_secret_is_written_anywhere() {
     seen.add("program.log", &log);
     let configs = seen.store(&Engine::new(&simulated.socket()));
     // Checks that the search covered everything: all expected objects existed.
-    assert!(configs >= 15, "records, slots and logs of five changes: {configs}");
+    assert!(configs >= 13, "records and slots of five changes, and the logs of three: {configs}");
     for place in ["program.log", ".jsonl", "what children got", "the screen with the form", "a recorded screen"] {
         let text = seen.0.iter().find(|(name, _)| name.contains(place)).map(|(_, text)| text.len());
         assert!(text.is_some_and(|length| length > 100), "nothing in {place}: {:?}", seen.0.keys());

@@ -336,15 +336,13 @@ impl RunEvidence {
             }
         };
         let digest = digest_of(text);
-        let nodes = match &digest {
-            Some(digest) => ran_on(world, group, digest.as_str(), did_run).into_keys().collect(),
-            None => {
-                let now = world.heard.unwrap_or_default();
-                let ids = tasks.iter().filter(|task| did_run(task, service, now)).filter_map(|task| task.node.as_ref());
-                let names: BTreeSet<String> =
-                    ids.filter_map(|id| Some(world.nodes.get(id)?.hostname.clone())).collect();
-                names.into_iter().collect()
-            }
+        let nodes = if let Some(digest) = &digest {
+            ran_on(world, group, digest.as_str(), did_run).into_keys().collect()
+        } else {
+            let now = world.heard.unwrap_or_default();
+            let ids = tasks.iter().filter(|task| did_run(task, service, now)).filter_map(|task| task.node.as_ref());
+            let names: BTreeSet<String> = ids.filter_map(|id| Some(world.nodes.get(id)?.hostname.clone())).collect();
+            names.into_iter().collect()
         };
         RollbackCandidate {
             digest,

@@ -168,7 +168,7 @@ mod tests {
         let read = sightings(&serde_json::from_str(&text).unwrap());
         assert_eq!(read, [ExternalDeploy { record: "id1".into(), ..found[0].clone() }]);
         let mut newer: ChangeRecord = serde_json::from_str(&text).unwrap();
-        newer.v = 4;
+        newer.v = crate::journal::VERSION + 1;
         assert!(sightings(&newer).is_empty());
     }
 

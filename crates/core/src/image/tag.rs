@@ -164,10 +164,11 @@ pub(crate) fn family(tag: &str) -> String {
         let prefix = if tag.starts_with('v') { "v" } else { "" };
         parts[0] = format!("{prefix}{}", version.major());
     }
-    if parts.len() > 1 && !constancy(tag).floats() {
-        if parts.last().is_some_and(|part| constancy(&format!("x-{part}")) != constancy("x-word")) {
-            parts.pop();
-        }
+    if parts.len() > 1
+        && !constancy(tag).floats()
+        && parts.last().is_some_and(|part| constancy(&format!("x-{part}")) != constancy("x-word"))
+    {
+        parts.pop();
     }
     parts.join("-")
 }

@@ -461,7 +461,7 @@ mod tests {
     fn what_contradicts_other_entries_is_removed() {
         use ChangeState::Done;
         let good = [slot(1, Done), record(1), slot(2, Done), record(2)];
-        let newer = slot_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "4".into())));
+        let newer = slot_with(3, Done, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
         for (entry, word) in [
             (slot_with(3, Done, BTreeMap::clear), "remove"),
             (slot_with(3, Done, |labels| drop(labels.insert(LABEL_GROUP.into(), "0".into()))), "remove"),
@@ -487,7 +487,7 @@ mod tests {
     #[test]
     fn records_of_a_newer_pinnace_stay_also_in_the_format_of_this_one() {
         use ChangeState::{Done, Running};
-        let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "4".into())));
+        let newer = |seq, state| slot_with(seq, state, |labels| drop(labels.insert(LABEL_V.into(), "99".into())));
         let bad = stored(&change(4).as_str().into(), b"not json");
         let all =
             [slot(1, Done), record(1), newer(2, Done), record(2), newer(3, Done), record(3), newer(4, Running), bad];

@@ -329,10 +329,11 @@ impl<'a> Planner<'a> {
         }
         let ChangeSlot { change, labels, .. } = &entry.slot;
         let message = format!("change {change} by {} is not finished ({})", labels.by, labels.state.label());
-        let hint =
-            format!("wait for its end, or end it: `h` opens it in the console, `pinnace resume {change}` elsewhere");
+        let hint = |place: &str| {
+            format!("wait for its end, or end it: `h` opens it{place}, `pinnace resume {change}` elsewhere")
+        };
         let finding = Finding::new(Severity::Error, Code::ChangeUnfinished, self.group.to_string(), message);
-        self.findings.push(finding.hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
+        self.findings.push(finding.key_hint(hint).on(self.steps.iter().map(|step| step.name.clone())));
     }
 
     /// Warns of unfinished changes of other groups that touch the same tasks, and returns them.
@@ -348,13 +349,15 @@ impl<'a> Planner<'a> {
                 continue;
             }
             if let Some(found) = Interference::of_change(self.group, &self.steps, &entry.slot, entry.record.as_ref()) {
-                let hint = format!(
-                    "wait for its end, or end it first: `h` opens it in the console, `pinnace resume {}` elsewhere",
-                    entry.slot.change
-                );
+                let hint = |place: &str| {
+                    format!(
+                        "wait for its end, or end it first: `h` opens it{place}, `pinnace resume {}` elsewhere",
+                        entry.slot.change
+                    )
+                };
                 let subject = self.group.to_string();
                 self.findings
-                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).hint(hint));
+                    .push(Finding::new(Severity::Warning, Code::ConcurrentChange, subject, found.text).key_hint(hint));
                 changes.push(entry.slot.change.clone());
             }
         }

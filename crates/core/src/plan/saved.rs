@@ -146,8 +146,8 @@ mod tests {
         assert_eq!(SavedPlan::read(&text.replace("r/a:2", "r/a:3")), Err(SavedPlanError::Edited));
         assert_eq!(SavedPlan::read(&text.replace("\"parent\": 3", "\"parent\": 4")), Err(SavedPlanError::Edited));
         assert_eq!(
-            SavedPlan::read(&text.replace("\"v\": 1,\n  \"sum\"", "\"v\": 4,\n  \"sum\"")),
-            Err(SavedPlanError::Newer(4))
+            SavedPlan::read(&text.replace("\"v\": 1,\n  \"sum\"", "\"v\": 99,\n  \"sum\"")),
+            Err(SavedPlanError::Newer(99))
         );
         for cut in [0, 1, text.len() / 2, text.len() - 3] {
             assert!(matches!(SavedPlan::read(&text[..cut]), Err(SavedPlanError::NoPlan(_))), "{cut}");

@@ -98,7 +98,7 @@ impl Planner<'_> {
         if image.restored_parts().is_some() && service.label(STACK_IMAGE).is_some() {
             let message = "the next `docker stack deploy` brings back what this plan undoes, if the stack file has it";
             let finding = Finding::new(Severity::Info, Code::WillBeOverwritten, self.group.to_string(), message);
-            found.push(finding.hint("`Y` in the console copies what to change there"));
+            found.push(finding.key_hint(|place| format!("`Y`{place} copies what to change there")));
         }
         found
     }

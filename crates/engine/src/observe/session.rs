@@ -279,7 +279,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             match kind {
                 _ if self.flying.contains(&kind) => drop(self.due.whole.insert(kind)),
                 CallKind::Engine => {
-                    self.begin(kind, async move { Ok(CallResult::Engine(docker.info().await?.engine)) })
+                    self.begin(kind, async move { Ok(CallResult::Engine(docker.info().await?.engine)) });
                 }
                 CallKind::Nodes => self.begin(kind, confirmed_nodes(docker).map_ok(CallResult::Nodes)),
                 CallKind::Services => {

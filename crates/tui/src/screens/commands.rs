@@ -9,8 +9,7 @@ use pinnace_core::journal::ChangeEntry;
 use pinnace_core::pins;
 use pinnace_core::pins::{PinScope, key_for};
 use pinnace_core::plan::{
-    DriftResolution, EndedHold, Goal, Plan, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target,
-    forbids_scaling,
+    DriftResolution, EndedHold, Goal, RedeployImage, ReplicaTarget, RollbackChoice, Scope, Target, forbids_scaling,
 };
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::id::{NodeId, ServiceId};

@@ -15,7 +15,7 @@ pub(crate) fn lines(finding: &Finding, theme: &Theme, room: usize, ascii: bool) 
     let (role, hint) =
         if finding.severity == Severity::Info { (StyleRole::Dim, StyleRole::Dim) } else { (role, StyleRole::Hint) };
     let (mut sign, mut lines) = (Some(sign), Vec::new());
-    let advice = clean(&finding.hint);
+    let advice = clean(finding.console_hint.as_ref().unwrap_or(&finding.hint));
     let advice = (!advice.is_empty()).then(|| (hint, format!("hint: {advice}")));
     for (role, text) in [(role, statement(finding))].into_iter().chain(advice) {
         for piece in wrapped(&text, room.saturating_sub(4)) {

@@ -211,7 +211,8 @@ async fn holds(case: &'static Case) {
     let found = found.unwrap_or_else(|| panic!("{} {}: {codes:?}", case.weight, case.code));
     let text = |key: &str| found[key].as_str().unwrap().to_owned();
     assert!(!text("message").is_empty() && !text("subject").is_empty(), "{found}");
-    let hint = text("hint");
+    // The console leaves out that the keys of a plan are meant in the console.
+    let hint = text("hint").replace("`Y` in the console", "`Y`").replace("opens it in the console", "opens it");
     let message = text("message");
     let whole = |text: &str| [&message, &hint].iter().all(|part| squeezed(text).contains(&squeezed(part)));
     let mut desk = set.open(case).await;

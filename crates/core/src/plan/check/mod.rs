@@ -34,7 +34,6 @@ use images_by_pin::pinned_images;
 use crate::history::in_force;
 use crate::image::ImageRef;
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts};
-use crate::journal::ChangeEntry;
 use crate::pins::{ImageOrigin, MANIFEST, PinDoc, PinScope};
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;

@@ -168,8 +168,7 @@ pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) 
         UpdateState::Updating | UpdateState::RollbackStarted => {
             ("is running", "go on to replace every task that differs from this plan, or wait for it to end")
         }
-        // A rollback is what a paused rollout calls for, so there is nothing to decide.
-        UpdateState::Paused | UpdateState::RollbackPaused if !back => ("is paused", ""),
+        UpdateState::Paused | UpdateState::RollbackPaused => ("is paused", ""),
         _ => return None,
     };
     let message = format!("its rollout {what}; this plan takes its place");
@@ -226,18 +225,14 @@ pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields
     if !is_managed || is_target(service.image()) || service.label(STACK_IMAGE).is_some_and(is_target) {
         return None;
     }
-    let (owner, hint) = match group.kind {
-        GroupKind::Database => (
-            "the pgEdge control plane replaces this image at its next update of the database",
-            "`Y` in the console copies the `orchestrator_opts.swarm.image` for its spec".to_owned(),
-        ),
-        GroupKind::Stack => (
-            "the next `docker stack deploy` may bring back the stack file's image",
-            format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name)),
-        ),
+    let info = |message| Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), message);
+    Some(match group.kind {
+        GroupKind::Database => info("the pgEdge control plane replaces this image at its next update of the database")
+            .key_hint(|place| format!("`Y`{place} copies the `orchestrator_opts.swarm.image` for its spec")),
+        GroupKind::Stack => info("the next `docker stack deploy` may bring back the stack file's image")
+            .hint(format!("`pinnace pins {} --write FILE` makes the change last", quoted(&group.name))),
         GroupKind::Service | GroupKind::Nodes => return None,
-    };
-    Some(Finding::new(Severity::Info, Code::WillBeOverwritten, group.to_string(), owner).hint(hint))
+    })
 }
 
 #[cfg(test)]

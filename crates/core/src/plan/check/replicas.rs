@@ -30,8 +30,11 @@ pub(crate) struct PlannedReplicas<'a> {
 pub(crate) fn check(group: &GroupKey, planned: PlannedReplicas<'_>, world: &World) -> Vec<Finding> {
     let PlannedReplicas { service, from, to } = planned;
     let said = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
-    let said = said.into_iter().flatten().chain(resets(group, service, to));
-    said.map(|said| said.about(&[service], world)).collect()
+    said.into_iter()
+        .flatten()
+        .map(|said| said.about(&[service], world))
+        .chain(resets(group, service, to, world))
+        .collect()
 }
 
 /// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces
@@ -107,23 +110,26 @@ fn control_plane(service: &Service, from: u64, to: u64) -> Option<FindingWithout
 }
 
 /// Names who sets the number of replicas again.
-fn resets(group: &GroupKey, service: &Service, to: u64) -> Vec<FindingWithoutSubject> {
+fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
-    let mut info = |message: String, hint: &str| {
-        found.push(FindingWithoutSubject::new(Severity::Info, Code::WillBeOverwritten, message, hint));
+    let info = |message: &str| {
+        FindingWithoutSubject::new(Severity::Info, Code::WillBeOverwritten, message, "").about(&[service], world)
     };
     if let Some(label) = autoscaler(service) {
         let message = format!("its label `{}` leaves the number of replicas to an autoscaler", clean(label));
-        info(message, "the autoscaler may set another number at any time: change its limits, or stop it first");
+        found.push(
+            info(&message)
+                .hint("the autoscaler may set another number at any time: change its limits, or stop it first"),
+        );
     }
     match group.kind {
-        GroupKind::Stack if service.label(STACK_IMAGE).is_some() => info(
-            "the next `docker stack deploy` sets the number of the stack file again".to_owned(),
-            &format!("set `deploy.replicas: {to}` there to keep it: `Y` in the console copies the lines"),
-        ),
-        GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => info(
-            "the pgEdge control plane sets its own number the next time it updates this service".to_owned(),
-            "the database's spec has no number of replicas: there is no permanent fix",
+        GroupKind::Stack if service.label(STACK_IMAGE).is_some() => found
+            .push(info("the next `docker stack deploy` sets the number of the stack file again").key_hint(|place| {
+                format!("set `deploy.replicas: {to}` there to keep it: `Y`{place} copies the lines")
+            })),
+        GroupKind::Database if service.label(COMPONENT).is_some() && !is_postgres(service) => found.push(
+            info("the pgEdge control plane sets its own number the next time it updates this service")
+                .hint("the database's spec has no number of replicas: there is no permanent fix"),
         ),
         _ => {}
     }

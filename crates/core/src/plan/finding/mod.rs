@@ -43,6 +43,9 @@ pub struct Finding {
     /// The hint for the operator; empty if nothing has to be done.
     #[serde(default)]
     pub hint: String,
+    /// The same for the console, if that needs other words. It is not stored: a plan is made again before it is reviewed.
+    #[serde(skip)]
+    pub console_hint: Option<String>,
     /// The names of the services whose steps an error blocks. Empty for none, or, for an
     /// error of the pin document, for all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -70,6 +73,7 @@ impl Finding {
             subject: subject.into(),
             message: message.into(),
             hint: String::new(),
+            console_hint: None,
             services: Vec::new(),
             guess: None,
         }
@@ -79,6 +83,11 @@ impl Finding {
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = hint.into();
         self
+    }
+
+    /// Sets a hint that names a key. `words` gets what a verb has to add about where that is pressed.
+    pub(crate) fn key_hint(self, words: impl Fn(&str) -> String) -> Self {
+        Self { hint: words(" in the console"), console_hint: Some(words("")), ..self }
     }
 
     /// Sets the services that it concerns.

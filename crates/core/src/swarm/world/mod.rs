@@ -134,7 +134,7 @@ impl World {
                 touched = Some(self.apply_running(of.as_deref(), tasks));
             }
             Observation::Tasks { service, tasks } => {
-                touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)))
+                touched = Some(Vec::from_iter(self.apply_history(service, tasks, now)));
             }
             Observation::OnNode { node, mut tasks } => {
                 self.correct_times(&mut tasks);
