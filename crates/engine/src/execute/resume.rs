@@ -11,7 +11,7 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::Liveness;
 use pinnace_core::change::admission::Takeover;
-use pinnace_core::change::{ChangeEventKind, ExecutionPolicy, OnFailure, OperatorCommand, Progress};
+use pinnace_core::change::{ChangeEventKind, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress};
 use pinnace_core::journal::{ChangeSlot, ChangeState, Direction, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{ChangeRecord, EndedHold, Plan};
 use pinnace_core::text::sanitize::clean;
@@ -82,7 +82,10 @@ pub(super) async fn begin(
     let mut policy = earlier;
     if order == OperatorCommand::Continue {
         policy = options.chosen.or(earlier);
-        options = options.with(policy);
+        // A console keeps the times of its settings: it shows those, and has no way to choose others.
+        let without_times = PolicyChoice { on_failure: policy.on_failure, ..PolicyChoice::default() };
+        let inherited = if options.mode.asks { without_times } else { policy };
+        options = options.with(inherited);
     }
     let overriding = (record.policy() != Some(policy)).then_some(policy);
     // To keep the services as they are needs no update.
