@@ -10,7 +10,7 @@ use pinnace_core::change::SentCommand;
 use pinnace_core::change::admission::Admitted;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::problem::Problem;
-use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, execute};
+use pinnace_engine::execute::{ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, execute};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 
@@ -31,7 +31,7 @@ pub(super) async fn carry_out(
     let start =
         match ExecutionStart::prepare(&remote, admitted, change.clone(), |slot| task.watch.is_silent(slot)).await {
             Ok(start) => start,
-            Err(refusal) => return refuse(explained(refusal)),
+            Err(refusal) => return refuse(refusal.problem(&change)),
         };
     let (send, mut events) = mpsc::unbounded_channel();
     let running = tokio::spawn(execute(remote, start, options, ChangeChannels { orders, events: send }));
@@ -51,17 +51,4 @@ pub(super) async fn carry_out(
         Err(error) => format!("stopped by an internal error of pinnace: {error}"),
     };
     inbox.send(Msg::ChangeEnded { cluster, change, text });
-}
-
-fn explained(refusal: TakeoverRefusal) -> Problem {
-    match refusal {
-        TakeoverRefusal::Gone => Problem::new("the change is no longer in the journal", "see the history"),
-        TakeoverRefusal::NoRecord => {
-            Problem::new("the change has no record: its plan is not known", "run `pinnace journal check`")
-        }
-        TakeoverRefusal::OwnerAlive(by) => {
-            Problem::new(format!("{by} is still applying the change"), "watch it here, or stop it there")
-        }
-        TakeoverRefusal::Fault(fault) => Problem::new(fault.to_string(), fault.hint()),
-    }
 }

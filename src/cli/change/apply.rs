@@ -112,22 +112,12 @@ pub async fn show_or_apply(
     }
 }
 
-/// Explains why a change cannot be taken over.
 pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
-    let (why, hint) = match refusal {
-        TakeoverRefusal::Fault(fault) => return fault.into(),
-        TakeoverRefusal::Gone => {
-            ("is no longer in the journal".to_owned(), "run `pinnace history` to list the changes")
-        }
-        TakeoverRefusal::NoRecord => (
-            "has no record: its plan is not known".to_owned(),
-            "run `pinnace journal check`: it says how to get the record back, or how to end the change",
-        ),
-        TakeoverRefusal::OwnerAlive(by) => {
-            (format!("is still running: {by} is applying it"), "watch it in the console, or stop it there")
-        }
-    };
-    Failure { message: format!("change {change} {why}"), hint: hint.to_owned(), exit: Exit::Choice }
+    if let TakeoverRefusal::Fault(fault) = refusal {
+        return fault.into();
+    }
+    let Problem { why, hint } = refusal.problem(change);
+    Failure { message: why, hint, exit: Exit::Choice }
 }
 
 /// Applies a change and prints its events. A signal lets the current step finish and detaches the change.

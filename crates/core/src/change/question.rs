@@ -32,19 +32,21 @@ pub enum Question {
 
 impl Question {
     pub fn worded(&self, plan: &Plan) -> OpenQuestion {
-        let name = |unit: &usize| plan.steps.get(*unit).map_or("a service", |unit| unit.name.as_str());
-        let text = match self {
+        let text = self.describe(|at| plan.steps.get(*at).map_or("a service", |step| &step.name).to_owned());
+        OpenQuestion::new(self.clone(), None, &text)
+    }
+
+    /// `name` names the step of an index.
+    pub fn describe(&self, name: impl Fn(&usize) -> String) -> String {
+        match self {
             Self::Failed { unit } => format!("{} failed", name(unit)),
             Self::Superseded { unit } => format!("another client changed {}", name(unit)),
             Self::RollbackFailed => "not every service could be rolled back".to_owned(),
             Self::Stopped => "the change is stopped".to_owned(),
             Self::StepPause => "continue with the next step?".to_owned(),
-            Self::Held { unit } => {
-                format!("{:.100} is held: release the rest, or take the canary back", name(unit))
-            }
+            Self::Held { unit } => format!("{:.100} is held: release the rest, or take the canary back", name(unit)),
             Self::Stuck { unit } => format!("{} neither fails nor progresses", name(unit)),
-        };
-        OpenQuestion::new(self.clone(), None, &text)
+        }
     }
 
     /// Returns the orders that answer the question.

@@ -267,10 +267,6 @@ impl<'a> Planner<'a> {
         self.note_members();
         self.say_if_idle();
         self.findings = gathered(std::mem::take(&mut self.findings));
-        // The findings of a plan for nodes are on hosts.
-        if self.kind != PlanKind::Nodes {
-            self.findings.iter_mut().for_each(Finding::name_service);
-        }
         self.estimate_steps();
         let mut plan = Plan {
             v: 0,

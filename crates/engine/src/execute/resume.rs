@@ -14,6 +14,7 @@ use pinnace_core::change::admission::Takeover;
 use pinnace_core::change::{ChangeEventKind, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress};
 use pinnace_core::journal::{ChangeSlot, ChangeState, Direction, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{ChangeRecord, EndedHold, Plan};
+use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -40,6 +41,23 @@ pub enum TakeoverRefusal {
     OwnerAlive(String),
     /// The cluster does not answer, or answers with an error.
     Fault(DockerError),
+}
+
+impl TakeoverRefusal {
+    pub fn problem(&self, change: &str) -> Problem {
+        let (why, hint) = match self {
+            Self::Fault(fault) => return Problem::new(fault.to_string(), fault.hint()),
+            Self::Gone => ("is no longer in the journal".to_owned(), "run `pinnace history` to list the changes"),
+            Self::NoRecord => (
+                "has no record: its plan is not known".to_owned(),
+                "run `pinnace journal check`: it says how to get the record back, or how to end the change",
+            ),
+            Self::OwnerAlive(by) => {
+                (format!("is still running: {by} is applying it"), "watch it in the console, or stop it where it runs")
+            }
+        };
+        Problem::new(format!("change {change} {why}"), hint)
+    }
 }
 
 /// Reads a change from the store, because the texts in a world are sanitised for the screen, and checks that its owner is silent.

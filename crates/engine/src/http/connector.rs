@@ -12,7 +12,7 @@ use futures_util::future::select_ok;
 use http::Uri;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper::upgrade::Upgraded;
-use hyper_util::client::legacy::connect::{Connected, Connection as Pooled};
+use hyper_util::client::legacy::connect::{self, Connected};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream};
@@ -218,7 +218,7 @@ impl Connection {
     }
 }
 
-impl Pooled for Connection {
+impl connect::Connection for Connection {
     fn connected(&self) -> Connected {
         if self.is_http2 { Connected::new().negotiated_h2() } else { Connected::new().proxy(self.is_proxied) }
     }

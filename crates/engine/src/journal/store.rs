@@ -317,6 +317,11 @@ impl Journal {
                 _ => left.push(name),
             }
         }
+        // An owner may have removed its job and stopped while it was watched.
+        if !left.is_empty() {
+            let jobs = self.docker.jobs().await?;
+            left.retain(|name| jobs.iter().any(|(still, _)| still == name));
+        }
         Ok(left)
     }
 

@@ -73,6 +73,10 @@ pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) ->
 
 /// Returns the findings about one image for the services that would run it.
 pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+    [beside_signature(case), signatures::check(case)].concat()
+}
+
+pub(crate) fn beside_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     // A rollback restores exactly the reference that ran, also one without a tag.
     if case.by != ImageCheckReason::Back
         && let Some(finding) = tags::no_tag(case)
@@ -83,7 +87,6 @@ pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found.extend(tags::check(case));
     found.extend(versions::check(case));
     if case.by != ImageCheckReason::Back {
-        found.extend(signatures::check(case));
         found.extend(image_content::check(case));
         found.extend(failed_before(case));
         found.extend(failures::fails_elsewhere(case));

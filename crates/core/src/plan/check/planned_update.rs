@@ -48,7 +48,6 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
         reruns(service, tasks),
         if restarts && !has_own_pace { one_shot::rolls_back(service, tasks) } else { None },
         if restarts { exits(service, world) } else { None },
-        if has_own_pace { None } else { policy(service) },
         if restarts { local_data(service, world) } else { None },
     ];
     let mut findings = Vec::new();
@@ -56,6 +55,13 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
         // During an incident a rollback must not need an acknowledgement.
         let severity = if back && found.severity == Severity::Warning { Severity::Info } else { found.severity };
         findings.push(FindingWithoutSubject { severity, ..found }.about(&[service], world));
+    }
+    if !has_own_pace && let Some(danger) = policy(service) {
+        let severity = if back { Severity::Info } else { Severity::Warning };
+        let finding = FindingWithoutSubject::new(severity, Code::DangerousPolicy, danger, "").about(&[service], world);
+        findings.push(finding.service_hint(|name| {
+            format!("first run `docker service update --update-parallelism 1 --update-failure-action pause {name}`")
+        }));
     }
     findings
 }
@@ -203,17 +209,16 @@ fn exits(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Warning, Code::KeepsExiting, message, hint))
 }
 
-fn policy(service: &Service) -> Option<FindingWithoutSubject> {
-    let many = !matches!(service.mode, ServiceMode::Replicated(0 | 1));
-    let message = if service.policy.parallelism == 0 && many {
-        "its update policy replaces all tasks at once (parallelism 0)"
-    } else if service.policy.on_failure == FailureAction::Continue && many {
-        "its update policy continues after failures: all tasks can be lost (failure action continue)"
+fn policy(service: &Service) -> Option<&'static str> {
+    if matches!(service.mode, ServiceMode::Replicated(0 | 1)) {
+        None
+    } else if service.policy.parallelism == 0 {
+        Some("its update policy replaces all tasks at once (parallelism 0)")
+    } else if service.policy.on_failure == FailureAction::Continue {
+        Some("its update policy continues after failures: all tasks can be lost (failure action continue)")
     } else {
-        return None;
-    };
-    let hint = "first run `docker service update --update-parallelism 1 --update-failure-action pause SERVICE`";
-    Some(FindingWithoutSubject::new(Severity::Warning, Code::DangerousPolicy, message, hint))
+        None
+    }
 }
 
 /// Names the tool that owns the service and will restore its own image; `None` if the update leaves the tag that the service

@@ -121,8 +121,8 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
         );
         let add = stray_architectures.iter().map(|own| format!("--constraint-add node.platform.arch!={own}"));
         let add = add.collect::<Vec<_>>().join(" ");
-        let hint = format!("keep its tasks away from them first: `docker service update {add} SERVICE`");
-        found.push(case.all(Severity::Warning, Code::PlatformMissing, message).hint(hint));
+        let hint = |name: &str| format!("keep its tasks away from them first: `docker service update {add} {name}`");
+        found.push(case.all(Severity::Warning, Code::PlatformMissing, message).service_hint(hint));
     }
     if !infos.is_empty() {
         let message = format!("image \"{text}\" is built for {made_for}: its tasks will not run on {}", list(&infos));

@@ -12,6 +12,7 @@ use crate::swarm::{
     Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits,
 };
 use crate::text::name_list::join_names;
+use crate::text::sanitize::quoted;
 
 /// The way in which an update replaces the tasks of a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,7 +65,10 @@ pub(super) fn check(
             _ if service.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating) => {
                 "free room on a node first: another edit of the service would spread the image of its present rollout"
             }
-            _ => "run `docker service update --update-order stop-first SERVICE` first: the old task then makes room",
+            _ => &format!(
+                "run `docker service update --update-order stop-first {}` first: the old task then makes room",
+                quoted(&service.name)
+            ),
         };
         return Some(FindingWithoutSubject::new(Severity::Error, Code::NoRoom, message, hint));
     }

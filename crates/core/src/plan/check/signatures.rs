@@ -21,7 +21,7 @@ pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithout
     Some(FindingWithoutSubject::new(Severity::Error, Code::NotSigned, message, hint))
 }
 
-pub(super) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
     if !case.facts.needs_signature(case.image) {
         return Vec::new();

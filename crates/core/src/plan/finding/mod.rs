@@ -9,6 +9,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::text::sanitize::quoted;
+
 /// The severity of a finding; the order of the variants is the display order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -46,6 +48,9 @@ pub struct Finding {
     /// The same for the console, if that needs other words. It is not stored: a plan is made again before it is reviewed.
     #[serde(skip)]
     pub console_hint: Option<String>,
+    /// The same for several services, in case it is merged with their findings.
+    #[serde(skip)]
+    pub shared_hint: Option<String>,
     /// The names of the services whose steps an error blocks. Empty for none, or, for an
     /// error of the pin document, for all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -74,6 +79,7 @@ impl Finding {
             message: message.into(),
             hint: String::new(),
             console_hint: None,
+            shared_hint: None,
             services: Vec::new(),
             guess: None,
         }
@@ -97,10 +103,11 @@ impl Finding {
         self
     }
 
-    /// Puts the name of its service into the commands of its hint, if it concerns only one.
-    pub(crate) fn name_service(&mut self) {
-        if let [service] = &self.services[..] {
-            self.hint = self.hint.replace(" SERVICE`", &format!(" {}`", crate::text::sanitize::quoted(service)));
+    /// Sets a hint with a command. `words` gets the name of its only service, or a placeholder for several.
+    pub(crate) fn service_hint(self, words: impl Fn(&str) -> String) -> Self {
+        match &self.services[..] {
+            [only] => Self { hint: words(&quoted(only)), shared_hint: Some(words("SERVICE")), ..self },
+            _ => self.hint(words("SERVICE")),
         }
     }
 
@@ -129,11 +136,12 @@ impl fmt::Display for Finding {
 pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
     let mut all: Vec<Merged> = Vec::new();
     let mut places = BTreeMap::new();
-    for finding in findings {
-        let key = (finding.severity, finding.code.clone(), finding.message.clone(), finding.hint.clone());
+    for mut finding in findings {
+        let hint = finding.shared_hint.take().unwrap_or_else(|| finding.hint.clone());
+        let key = (finding.severity, finding.code.clone(), finding.message.clone(), hint.clone());
         let at = *places.entry(key).or_insert(all.len());
         match all.get_mut(at) {
-            Some(known) => known.add(finding),
+            Some(known) => known.add(finding.hint(hint)),
             None => all.push(Merged::new(finding)),
         }
     }
@@ -167,6 +175,7 @@ impl Merged {
         }
         let fresh = other.services.into_iter().filter(|service| self.services.insert(service.clone()));
         self.finding.services.extend(fresh);
+        self.finding.hint = other.hint;
     }
 }
 
@@ -177,10 +186,11 @@ mod tests {
     #[test]
     fn a_hint_names_its_only_service() {
         let hint = |services: &[&str]| {
-            let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").hint("`pinnace redeploy SERVICE`");
-            let mut finding = finding.on(services.iter().map(|name| (*name).to_owned()));
-            finding.name_service();
-            finding.hint
+            let findings = services.iter().map(|name| {
+                let finding = Finding::new(Severity::Info, Code::TaskLost, "", "").on([(*name).to_owned()]);
+                finding.service_hint(|name| format!("`pinnace redeploy {name}`"))
+            });
+            gathered(findings.collect()).remove(0).hint
         };
         assert_eq!(hint(&["shop_web"]), "`pinnace redeploy shop_web`");
         assert_eq!(hint(&["a", "b"]), "`pinnace redeploy SERVICE`");

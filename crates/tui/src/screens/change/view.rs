@@ -225,21 +225,16 @@ impl<'a> ChangeView<'a> {
     /// Puts a question into words.
     fn asked(&self, question: &Question) -> String {
         let unit = |at: &usize| self.unit_of(*at).map_or_else(|| format!("step {}", at + 1), Step::short_name);
+        let state = question.describe(unit);
         match question {
             Question::Failed { unit: at } => match (self.unit_of(*at), self.seen.progress.steps.get(*at)) {
                 (Some(step), Some(progress)) if progress.state == StepState::RolledBack => {
-                    format!("{} failed and was rolled back to {}.", unit(at), step.values(image_at).from)
+                    format!("{state} and was rolled back to {}.", step.values(image_at).from)
                 }
-                _ => format!("{} failed.", unit(at)),
+                _ => format!("{state}."),
             },
-            Question::Superseded { unit: at } => format!("{}: another client changed it.", unit(at)),
-            Question::Stuck { unit: at } => {
-                format!("{} neither fails nor progresses. pinnace keeps watching it.", unit(at))
-            }
-            Question::Held { unit: at } => {
-                format!("{} is held: its first tasks are new, and the others wait.", unit(at))
-            }
-            Question::RollbackFailed => "The rollback of at least one service failed.".to_owned(),
+            Question::Superseded { .. } | Question::Held { .. } | Question::RollbackFailed => format!("{state}."),
+            Question::Stuck { .. } => format!("{state}. pinnace keeps watching it."),
             Question::Stopped => "Stopped. Choose how to proceed.".to_owned(),
             Question::StepPause => {
                 let done = self.seen.progress.steps.iter().filter(|unit| unit.state == StepState::Done).count();

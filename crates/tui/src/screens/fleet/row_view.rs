@@ -57,6 +57,11 @@ struct Needs {
     bare_tag: usize,
 }
 
+const SERVICES_HEADING: &str = " SERVICES";
+const TASKS_HEADING: &str = "TASKS";
+const IMAGE_HEADING: &str = "IMAGE";
+const SINCE_HEADING: &str = "SINCE";
+
 impl Needs {
     fn of(model: &Model, fleet: &FleetState) -> Self {
         let mut needs = Self { name: 8, placed: 8, tag: 0, bare_tag: 0 };
@@ -110,8 +115,8 @@ impl<'a> FleetColumns<'a> {
         };
         let image = left.saturating_sub(name).min(needs.tag.max(48));
         let services = LEAD + word + name;
-        let tasks = Column::right("TASKS", TASKS, |row| (tasks_role(row), tasks(row)));
-        let since = Column::right("SINCE", 7, |row: &ServiceRow| {
+        let tasks = Column::right(TASKS_HEADING, TASKS, |row| (tasks_role(row), tasks(row)));
+        let since = Column::right(SINCE_HEADING, 7, |row: &ServiceRow| {
             (StyleRole::Dim, row.since.map(|at| began(model, at, row.since_is_least)).unwrap_or_default())
         });
         let sign = |order: FleetOrder| {
@@ -122,9 +127,9 @@ impl<'a> FleetColumns<'a> {
             name_and_host(pen, row, model, word, cells);
         };
         let mut columns = vec![
-            Column::left(" SERVICES", services, name).sorted(sign(FleetOrder::Name)),
+            Column::left(SERVICES_HEADING, services, name).sorted(sign(FleetOrder::Name)),
             tasks.sorted(sign(FleetOrder::Tasks)),
-            Column::left("IMAGE", image, move |pen, row, cells| image_and_marks(pen, row, cells, digest > 0))
+            Column::left(IMAGE_HEADING, image, move |pen, row, cells| image_and_marks(pen, row, cells, digest > 0))
                 .after(2)
                 .sorted(sign(FleetOrder::Image)),
             Column::left("DIGEST", 8, digest_cell).after(1).from(digests_from),
@@ -152,11 +157,11 @@ impl<'a> FleetColumns<'a> {
 
     /// Returns the order of the column at this cell; `None` for a column that has none.
     pub(crate) fn order_at(&self, cell: usize) -> Option<FleetOrder> {
-        match self.table.heading_at(cell)?.trim() {
-            "SERVICES" => Some(FleetOrder::Name),
-            "TASKS" => Some(FleetOrder::Tasks),
-            "IMAGE" => Some(FleetOrder::Image),
-            "SINCE" => Some(FleetOrder::Since),
+        match self.table.heading_at(cell)? {
+            SERVICES_HEADING => Some(FleetOrder::Name),
+            TASKS_HEADING => Some(FleetOrder::Tasks),
+            IMAGE_HEADING => Some(FleetOrder::Image),
+            SINCE_HEADING => Some(FleetOrder::Since),
             _ => None,
         }
     }

@@ -204,10 +204,11 @@ impl Planner<'_> {
         let is_new = way.source == CandidateSource::Registry || unknown || past.in_sibling;
         let by = if is_new { ImageCheckReason::Pin(&in_force) } else { ImageCheckReason::Back };
         let case = self.check_input(service, image, by);
-        let mut found = check::about_image(&case);
-        if way.source != CandidateSource::Registry {
-            // What the service had stays within reach, also if it is older than the rules of trust.
-            found.retain(|finding| !finding.is(Code::NotSigned));
+        let mut found = check::beside_signature(&case);
+        if way.source == CandidateSource::Registry {
+            // What the service had needs none: it stays within reach, also if it is older than the rules of trust.
+            found.extend(check::signatures::check(&case));
+        } else {
             if unknown {
                 let message = format!("{} is not known to have run here", image.short(false));
                 let hint =
