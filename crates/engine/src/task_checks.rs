@@ -5,9 +5,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use pinnace_core::change::{Comparison, ComparisonQuery, LogCount, Probe, ProbeAnswer, Side};
 use pinnace_core::image::ImageRef;
-use pinnace_core::swarm::Node;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::swarm::{Node, TaskState};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
@@ -36,6 +36,19 @@ fn address<'a>(container: &'a Container, nodes: &'a [Node]) -> Option<&'a str> {
 }
 
 impl Cluster {
+    /// Asks all running tasks of a service outside a change; a job gets `image`. `Err` says why they did not pass.
+    pub async fn probe_service(&self, probe: &Probe, service: &ServiceId, image: &str) -> Result<(), String> {
+        let tasks = self.docker.tasks_of(service).await.map_err(|fault| fault.why())?;
+        let running = tasks.into_iter().filter(|task| task.desired == TaskState::Running && task.state == task.desired);
+        let tasks: Vec<String> = running.map(|task| task.id).collect();
+        let change = self.docker.process().new_change().to_string();
+        let job =
+            Job { name: format!("pinnace-{change}-probe"), change, image: Some(image.to_owned()), ..Job::default() };
+        let answers =
+            self.probe(probe, (service, &tasks), job).await.map_err(|why| format!("it cannot be asked: {why}"))?;
+        answers.into_iter().find(|answer| !answer.passes()).map_or(Ok(()), |answer| Err(answer.to_string()))
+    }
+
     /// Asks these tasks of a service, at their nodes if all answer there, else from `job`. `Err` holds why that is not possible.
     pub(crate) async fn probe(
         &self,

@@ -94,20 +94,23 @@ pub async fn show_or_apply(
     if !json {
         plan_text::print(&session.out, plan, planning::settle(session, how.settle), session.is_verbose);
     }
+    let done = if plan.leaves_service_down() { Exit::Trouble } else { Exit::Done };
     if plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         if json {
             session.out.json(&json!({ "plan": plan, "outcome": "nothing-to-do" }));
         }
-        return Ok(Exit::Done);
+        return Ok(done);
     }
     match admit_change(session, drawn.request(), how).await {
-        Ok(admitted) => follow(session, admitted, how, json).await,
+        Ok(admitted) => {
+            follow(session, admitted, how, json).await.map(|exit| if exit == Exit::Done { done } else { exit })
+        }
         Err(refusal) => {
             let exit = refusal.report(&session.out);
             if json {
                 session.out.json(&json!({ "plan": plan, "outcome": "not-started" }));
             }
-            Ok(exit)
+            Ok(if exit == Exit::Choice && plan.has_dead_end() { Exit::Trouble } else { exit })
         }
     }
 }

@@ -122,7 +122,9 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
             || world.members(&group).any(|service| service.name == one.service && scope.holds(service))
     });
     let (in_force, mut facts) = (session.pins_in_force(&mut world, &group).await?, session.facts());
-    session.cluster.learn(&RolledBack::queries(&world, &group), &mut world, &mut facts).await?;
+    let mut past = RolledBack::queries(&world, &group);
+    past.extend(world.members(&group).filter_map(|service| RolledBack::task_query(&world, service)));
+    session.cluster.learn(&past, &mut world, &mut facts).await?;
     session.cluster.learn_all(&mut facts, |facts| stack_file::queries(&images, facts)).await;
     let mut found = stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts);
     // Docker takes `latest` for an image without a tag.

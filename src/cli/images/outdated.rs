@@ -46,6 +46,14 @@ pub async fn survey(
         .cluster
         .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, facts)).collect())
         .await;
+    let mut tasks = BTreeSet::new();
+    for service in all {
+        if !survey.lock().unwrap_or_else(PoisonError::into_inner).of(service, world, &facts).offers.is_empty() {
+            tasks.extend(RolledBack::task_query(world, service));
+        }
+    }
+    session.cluster.learn(&tasks, world, &mut facts).await?;
+    let all = services(world, only);
     let rows = |facts: &Facts| {
         all.iter()
             .map(|service| survey.lock().unwrap_or_else(PoisonError::into_inner).of(service, world, facts))

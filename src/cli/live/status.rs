@@ -6,17 +6,17 @@ use super::{databases, node_conditions, returned};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure};
 use crate::out::{self, Out};
-use pinnace_core::history::changed_since_good;
 use pinnace_core::history::returned::Returned;
+use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::image::digest_of;
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::world::World;
-use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, Service, member_of, selector};
+use pinnace_core::swarm::{GroupKey, Health, HealthState, Node, RollbackOrigin, Service, member_of, selector};
 use pinnace_core::text::sanitize::{clean, quoted};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{
     StatusChanged, StatusCondition, StatusCrashes, StatusDegradation, StatusNode, StatusOutput, StatusReturned,
-    StatusService,
+    StatusRolledBack, StatusService,
 };
 
 /// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
@@ -108,6 +108,12 @@ fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&
         let keep = format!("keep it with `pinnace apply {group} --drift=accept{cluster}`");
         session.out.note(&clean(&format!("{name} has again what was rolled back: {undo}, or {keep}")));
     }
+    for service in world.services.values().filter(|service| world.has_leftover_hold(service)) {
+        if status.services.iter().any(|shown| shown.name == service.name) {
+            let name = quoted(&service.name);
+            session.out.note(&clean(&format!("`pinnace rollback {name}{cluster}` ends the leftover hold of {name}")));
+        }
+    }
     for entry in world.unfinished() {
         let (id, labels) = (&entry.slot.change, &entry.slot.labels);
         if only.is_none_or(|only| labels.group == only.to_string()) {
@@ -162,6 +168,12 @@ fn row(world: &World, service: &Service, health: &Health) -> StatusService {
         }),
         changed: changed.map(|changed| StatusChanged { text: changed.words, at: changed.at }),
         returned: None,
+        rolled_back: DockerRollback::of(world, &GroupKey::of(service), service).map(|rollback| StatusRolledBack {
+            by: if rollback.by == RollbackOrigin::Engine { "engine" } else { "client" }.to_owned(),
+            at: rollback.at,
+            image: rollback.image.map(str::to_owned),
+            text: rollback.describe(),
+        }),
         database: databases::member(world, service),
     }
 }
@@ -186,6 +198,10 @@ fn text(out: &Out, status: &StatusOutput, conditions: &[String], now: Time) {
         ]);
         if let Some(returned) = &service.returned {
             rows.push(vec![String::new(), format!("  ↳ {}", returned.text)]);
+        }
+        if let Some(rollback) = &service.rolled_back {
+            let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
+            rows.push(vec![String::new(), format!("  ↳ {}{when}", rollback.text)]);
         }
         if let Some(changed) = &service.changed {
             let when = changed.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();

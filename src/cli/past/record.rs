@@ -4,11 +4,13 @@ use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out;
+use pinnace_core::change::Probe;
 use pinnace_core::history::external_deploy_detection::{fresh, queries, record};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::{GroupKey, selector};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_engine::execute::StartRefusal;
 
@@ -27,6 +29,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     let settled = session.config.settings.settle();
     let by = session.cluster.docker.process().operator();
     let mut report = ExternalDeployReport { recorded: Vec::new(), unstable: Vec::new() };
+    let mut unprobed = Vec::new();
     for (group, scope) in groups {
         for _ in 0..ROUNDS {
             let wants = queries(&world, &group);
@@ -45,6 +48,20 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         if report.recorded.is_empty() {
             admit_journal_write(&session, named).await?;
         }
+        for seen in std::mem::take(&mut found) {
+            if let Some(probe) = world.services.get(&seen.service_id).and_then(Probe::of_label)
+                && let Err(why) =
+                    session.cluster.probe_service(&probe, &seen.service_id, &session.config.settings.probe_image).await
+            {
+                session.out.note(&clean(&format!("{} is not recorded: probe {probe}: {why}", seen.service)));
+                unprobed.push(seen.service);
+            } else {
+                found.push(seen);
+            }
+        }
+        if found.is_empty() {
+            continue;
+        }
         let record = record(&session.cluster.docker.process().new_change(), &group, &world, &found);
         session.cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;
         report.recorded.extend(found.iter().map(|sighting| to_wire(&group, sighting)));
@@ -54,6 +71,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         let _ = session.cluster.journal.prune().await;
     }
     if json {
+        report.unstable.append(&mut unprobed);
         session.out.json(&report);
         return Ok(Exit::Done);
     }
@@ -61,7 +79,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         vec!["recorded".to_owned(), one.group.clone(), one.service.clone(), out::short(&one.image), one.node.clone()]
     });
     session.out.table(&rows.collect::<Vec<_>>());
-    if report.recorded.is_empty() {
+    if report.recorded.is_empty() && unprobed.is_empty() {
         session.out.line("nothing to record: the history already has every stable image");
     }
     if !report.unstable.is_empty() {

@@ -3,7 +3,9 @@
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 use crate::out::{self, Out};
-use pinnace_core::history::{ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of};
+use pinnace_core::history::{
+    ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, earlier, queries, revision_list, wants_of,
+};
 use pinnace_core::image::registry::{FEW_PULLS, Facts};
 use pinnace_core::plan::SpecImage;
 use pinnace_core::swarm::GroupKey;
@@ -88,7 +90,11 @@ impl Candidates {
                 format!("  {}{tag_only}", out::short(&one.image.image)),
                 row.copy.revision().map(|revision| revision.id.clone()).unwrap_or_default(),
                 if one.is_now { "now".to_owned() } else { last },
-                format!("{}{}", one.result.replace('-', " "), ran.unwrap_or_default()),
+                if row.is_rolled_back || row.fared == ImageRunOutcome::Never {
+                    row.describe_outcome()
+                } else {
+                    format!("{}{}", one.result.replace('-', " "), ran.unwrap_or_default())
+                },
                 one.available.clone(),
                 one.nodes.join(","),
                 one.change.as_deref().unwrap_or(&one.source).to_owned(),

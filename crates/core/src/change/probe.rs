@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::swarm::Service;
 use crate::text::sanitize::clean;
 
 /// The service label that names a probe.
@@ -23,6 +24,20 @@ pub struct Probe {
 }
 
 impl Probe {
+    /// Returns the probe that a service's label asks for, if that can be read.
+    pub fn of_label(service: &Service) -> Option<Self> {
+        let probe = Self::read(service.label(PROBE_LABEL)?).ok()??;
+        Some(Self { published: probe.on_host(service).flatten(), ..probe })
+    }
+
+    /// Returns whether a service publishes its port in host mode, with the number unless the engine chooses it.
+    #[expect(clippy::option_option, reason = "three cases")]
+    pub(crate) fn on_host(&self, service: &Service) -> Option<Option<u16>> {
+        let target = format!(":{}/tcp (host)", self.port);
+        let entry = service.names.ports.iter().find(|entry| entry.ends_with(&target) || *entry == &target[1..])?;
+        Some(entry.strip_suffix(&target).and_then(|port| port.parse().ok()))
+    }
+
     /// Reads `http://:PORT/PATH` or `tcp://:PORT`; `None` for `off`.
     ///
     /// # Errors

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::history::service_steps::unread;
-use crate::history::{CandidateSource, RollbackTarget, RunVerdict, did_run, evidence, ran_on, run_time, steps};
+use crate::history::{CandidateSource, RollbackTarget, RunVerdict, evidence, nodes_that_had, run_time, steps};
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError, tags};
 use crate::image::tag::{constancy, family};
 use crate::image::{Digest, ImageRef, digest_of, same};
@@ -37,6 +37,8 @@ pub struct RollbackCandidate {
     pub nodes: Vec<String>,
     /// Set on the image that the spec has now.
     pub is_now: bool,
+    /// Set if Docker's last rollback took it out.
+    pub is_rolled_back: bool,
     /// The engine's copy of what ran with the image.
     pub copy: EngineCopy,
 }
@@ -255,6 +257,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
             fared: ImageRunOutcome::Never,
             nodes: Vec::new(),
             is_now: false,
+            is_rolled_back: false,
             copy: EngineCopy::Unknown,
         })
     };
@@ -318,10 +321,10 @@ impl RunEvidence {
         let is_now = same(text, service.image());
         let tasks: Vec<_> = world.tasks(&service.id).iter().filter(|task| same(text, &task.image)).collect();
         let up = world.health(&service.id).is_some_and(|health| health.fresh > 0 && !health.state.is_trouble());
+        let past = evidence(world, group, service, text);
         let fared = if is_now && up {
             ImageRunOutcome::Runs
         } else {
-            let past = evidence(world, group, service, text);
             let span = self.span.max(past.longest);
             match past.verdict {
                 RunVerdict::Ran if past.in_sibling => ImageRunOutcome::InSibling,
@@ -336,14 +339,9 @@ impl RunEvidence {
             }
         };
         let digest = digest_of(text);
-        let nodes = if let Some(digest) = &digest {
-            ran_on(world, group, digest.as_str(), did_run).into_keys().collect()
-        } else {
-            let now = world.heard.unwrap_or_default();
-            let ids = tasks.iter().filter(|task| did_run(task, service, now)).filter_map(|task| task.node.as_ref());
-            let names: BTreeSet<String> = ids.filter_map(|id| Some(world.nodes.get(id)?.hostname.clone())).collect();
-            names.into_iter().collect()
-        };
+        // A node also has the image of a task that it never started.
+        let has_started = past.likely_ran || !matches!(fared, ImageRunOutcome::Unknown | ImageRunOutcome::NeverStarted);
+        let nodes = if has_started { nodes_that_had(world, group, text) } else { Vec::new() };
         RollbackCandidate {
             digest,
             source: self.source,
@@ -351,6 +349,7 @@ impl RunEvidence {
             fared,
             nodes,
             is_now,
+            is_rolled_back: false,
             places: self.places,
             copy: EngineCopy::Unknown,
         }
@@ -358,6 +357,10 @@ impl RunEvidence {
 }
 
 impl RollbackCandidate {
+    pub fn describe_outcome(&self) -> String {
+        if self.is_rolled_back && !self.fared.has_failed() { "rolled back".to_owned() } else { self.fared.describe() }
+    }
+
     /// Returns whether a typed text names this candidate: by its reference, tag or digest, or by `@` and the
     /// first digits of the digest, at least four (`@1f2e3d4c`).
     pub(crate) fn is_meant(&self, text: &str) -> bool {
@@ -422,7 +425,7 @@ pub enum ImageRunOutcome {
     NeverStarted,
     /// The service had the image, but the outcome is not known.
     Unknown,
-    /// The service never had the image.
+    /// Nothing shows that the service had the image. The engine may have forgotten it.
     Never,
 }
 
@@ -476,7 +479,7 @@ impl ImageRunOutcome {
             Self::InSibling => "in another node".to_owned(),
             Self::NeverStarted => "never started".to_owned(),
             Self::Unknown => "not known".to_owned(),
-            Self::Never => "never ran".to_owned(),
+            Self::Never => "no record".to_owned(),
             _ => self.label().to_owned(),
         }
     }
@@ -761,7 +764,7 @@ pub(super) mod tests {
         let told: Vec<_> = all.iter().map(|(told, source, _)| format!("{told} / {source}")).collect();
         assert_eq!(
             told,
-            ["1.3.0-std-1 running / change-1", "1.2.0-std-1 not known / change-1", "1.4.0-std-1 never ran / Registry",]
+            ["1.3.0-std-1 running / change-1", "1.2.0-std-1 not known / change-1", "1.4.0-std-1 no record / Registry",]
         );
         assert!(
             queries(&tale.world, &tale.group, &tale.service, &facts)

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::evidence::failed_here;
 use crate::image::digest_of;
 use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, FIRST_VERSION, GroupHistory, StepState};
@@ -61,7 +62,9 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
 fn is_stable(world: &World, service: &Service, now: Time, settled: Duration) -> bool {
     let Some(health) = world.health(&service.id) else { return false };
     let since = health.since.or(service.updated);
-    health.state == HealthState::Ok && since.is_some_and(|since| now.since(since) >= settled)
+    // Between two crashes it looks well too.
+    let has_failed = health.restarted.is_some() && failed_here(world, &GroupKey::of(service), service, service.image());
+    health.state == HealthState::Ok && !has_failed && since.is_some_and(|since| now.since(since) >= settled)
 }
 
 /// Returns observations of the group's stable services whose revision is not the last one on record, and the names

@@ -65,12 +65,25 @@ fn note(stays: &mut Stays, host: &str, until: Option<Time>) {
     }
 }
 
-fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
-    let names = NodeNames::new(world.nodes.values());
-    // A console remembers the tasks that the engine forgot.
-    for (node, seen) in world.nodes_with_image(end) {
+/// Returns the names of all nodes that had an image, also of those that take no task now.
+pub(crate) fn nodes_that_had(world: &World, group: &GroupKey, image: &str) -> Vec<String> {
+    let digest = digest_of(image);
+    let end = digest.as_ref().map_or(image, Digest::as_str);
+    let mut had = ran_on(world, group, end, had_image);
+    add_remembered(world, &NodeNames::new(world.nodes.values()), end, &mut had);
+    had.into_keys().collect()
+}
+
+/// A console remembers the tasks that the engine forgot.
+fn add_remembered(world: &World, names: &NodeNames<'_>, digest: &str, had: &mut Stays) {
+    for (node, seen) in world.nodes_with_image(digest) {
         had.entry(names.of(node)).or_insert(Some(seen));
     }
+}
+
+fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) -> Vec<CandidateNode> {
+    let names = NodeNames::new(world.nodes.values());
+    add_remembered(world, &names, end, &mut had);
     let all = world.candidates(service);
     // A node that is down or drained gets no task, unless there is no other.
     let takes = all.iter().copied().filter(|node| node.takes_tasks()).collect::<Vec<_>>();
@@ -96,12 +109,7 @@ fn candidate_nodes(world: &World, service: &Service, end: &str, mut had: Stays) 
 /// the time of its end; `None` if it runs there now or the time is not known.
 ///
 /// Records hold host names only, so they prove nothing about nodes that share one.
-pub(crate) fn ran_on(
-    world: &World,
-    group: &GroupKey,
-    digest: &str,
-    counts: impl Fn(&Task, &Service, Time) -> bool,
-) -> Stays {
+fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task, &Service, Time) -> bool) -> Stays {
     // Called for many tasks: comparing the end of the text is cheaper than parsing it.
     let is = |image: &str| image.strip_suffix(digest).is_some_and(|name| name.is_empty() || name.ends_with('@'));
     let mut found = Stays::new();
@@ -161,7 +169,7 @@ pub fn describe(lands: &[CandidateNode], now: Time) -> String {
     let verb = if lands.len() == 1 { "starts on" } else { "may start on" };
     let mut parts = Vec::new();
     if !ran.is_empty() {
-        parts.push(format!("{verb} {}, where the image ran: likely still cached", join_names(&ran, NAMED)));
+        parts.push(format!("{verb} {}, which had the image: likely still cached", join_names(&ran, NAMED)));
     }
     if !not.is_empty() {
         let verb = if parts.is_empty() { verb } else { "or on" };
@@ -209,7 +217,7 @@ mod tests {
         assert_eq!(seen, [("a", 1, true), ("b", 0, true), ("c", 0, false)]);
         assert_eq!(
             describe(&lands, sample::NOW),
-            "may start on a (10m ago), b (1m ago), where the image ran: likely still cached; or on c, which may not have the image"
+            "may start on a (10m ago), b (1m ago), which had the image: likely still cached; or on c, which may not have the image"
         );
         assert_eq!(landings(&world, &group, &service, "r/web:1"), [], "a tag alone tells nothing");
         let mut one = service.clone();

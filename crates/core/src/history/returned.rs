@@ -167,6 +167,11 @@ impl<'a> RollbackStep<'a> {
         RollbackDecision { change: slot.change.clone(), by, at, why }
     }
 
+    /// A service that only went along with others has nothing against it.
+    fn is_against(self, service: &Service) -> bool {
+        self.entry.record.as_ref().is_some_and(|record| !record.plan.takes_along(service))
+    }
+
     fn later(self) -> impl Iterator<Item = &'a ChangeEntry> {
         self.history.newest_first().take_while(move |entry| entry.slot.seq > self.entry.slot.seq)
     }
@@ -218,7 +223,7 @@ impl<'a> RollbackStep<'a> {
                 && !self.is_revision_wanted(&restore.from.copy)
         };
         let revision = self.step.restore().filter(is_back).map(|restore| restore.from.copy.clone());
-        if image.is_none() && revision.is_none() {
+        if (image.is_none() && revision.is_none()) || !self.is_against(service) {
             return None;
         }
         let parts = self.step.parts.iter().filter(|_| revision.is_some()).flat_map(|parts| parts.others(true));
@@ -289,7 +294,7 @@ pub fn rolled_back_images(world: &World, group: &GroupKey, service: &Service) ->
         let (image, _) = step.images().filter(|(image, _)| !step.is_image_wanted(service, image))?;
         Some((ImageRef::parse(image).ok()?, step.decision()))
     };
-    of_service(world.history(group), service).filter_map(of).collect()
+    of_service(world.history(group), service).filter(|step| step.is_against(service)).filter_map(of).collect()
 }
 
 fn each_restored<'a>(world: &'a World, group: &GroupKey) -> impl Iterator<Item = (&'a ServiceId, Restored)> {

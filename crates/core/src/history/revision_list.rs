@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use super::candidates::{EngineCopy, ImageRunOutcome, ListedRevision, RollbackCandidate, earlier};
-use super::evidence::RunVerdict;
-use super::revisions::{ID_DIGITS, ID_PREFIX, Revision, offered, revisions};
+use super::revision::{ID_DIGITS, ID_PREFIX, Revision, RunVerdict};
+use super::revisions::{offered, revisions};
 use super::service_steps::CandidateSource;
 use crate::image::registry::Facts;
 use crate::image::same;
@@ -53,6 +53,7 @@ fn rows_of(image: RollbackCandidate, all: &[Revision]) -> Vec<RollbackCandidate>
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
             row.fared = outcome(revision.verdict, &row, is_alone);
         }
+        row.is_rolled_back = revision.is_rolled_back;
         if !is_alone && !is_now {
             (row.source, row.last) = (revision.source.clone(), revision.last);
         }
@@ -75,6 +76,7 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
         last: seen.at,
         fared: ImageRunOutcome::Ran(None),
         is_now: false,
+        is_rolled_back: false,
         copy: EngineCopy::Lost(ListedRevision { id, difference: "no copy left".to_owned(), has_other_parts: true }),
         ..of_image.clone()
     })

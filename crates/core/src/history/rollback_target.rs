@@ -1,6 +1,6 @@
 //! What a service goes back to.
 
-use super::revisions::Revision;
+use super::revision::Revision;
 use super::service_steps::CandidateSource;
 use crate::swarm::EditableFields;
 use crate::swarm::id::ChangeId;

@@ -9,16 +9,17 @@
 
 use std::collections::BTreeSet;
 
-use super::evidence::RunVerdict;
-use super::revisions::{is_failing, last_good, revisions};
+use super::docker_rollback::DockerRollback;
+use super::revision::{Revision, RunVerdict};
+use super::revisions::{has_own_trouble, is_failing, last_good, revisions};
 use super::rollback_target::RollbackTarget;
 use crate::history::candidates::replaced_targets;
 use crate::history::external_event_detection::external_deploy;
 use crate::history::service_steps::{CandidateSource, undone, unit_of};
-use crate::history::{ImageEvidence, evidence};
+use crate::history::{Evidence, evidence};
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, digest_of, is_named, same};
-use crate::journal::{ChangeEntry, ChangeState, StepState, short_id};
+use crate::journal::{ChangeEntry, StepState, short_id};
 use crate::plan::{PlanKind, Restore, Step};
 use crate::swarm::id::ChangeId;
 use crate::swarm::world::World;
@@ -27,13 +28,14 @@ use crate::time::Time;
 
 impl RollbackTarget {
     /// Describes in a clause why a service can go back to a target.
-    pub(crate) fn describe(&self, past: &ImageEvidence) -> String {
+    pub(crate) fn describe(&self, past: &Evidence) -> String {
         if let Some(revision) =
             self.revision.as_ref().filter(|one| self.undoes.is_none() || one.verdict == RunVerdict::FailedHere)
         {
             let fared = match revision.verdict {
                 RunVerdict::Ran if past.is_good() => past.describe(),
-                RunVerdict::Ran => "ran here".to_owned(),
+                RunVerdict::Ran if revision.is_proven => "ran here".to_owned(),
+                RunVerdict::Ran => "likely ran here".to_owned(),
                 RunVerdict::FailedHere => "failed here".to_owned(),
                 RunVerdict::NotKnown => "not known to have run here".to_owned(),
             };
@@ -43,7 +45,7 @@ impl RollbackTarget {
             return format!("{}; the image before change {}", past.describe(), short_id(change));
         }
         match &self.source {
-            CandidateSource::Registry => "never ran here: chosen from the registry's tags".to_owned(),
+            CandidateSource::Registry => "not known to have run here: chosen from the registry's tags".to_owned(),
             CandidateSource::Pin(key) => format!("rolls back to {key}"),
             other => format!("{}; {}", past.describe(), other.describe()),
         }
@@ -108,7 +110,10 @@ fn is_same_build(world: &World, facts: &Facts, group: &GroupKey, one: &str, othe
 /// Finds the default rollback target of a service.
 pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Service) -> TargetSearch {
     let by_image = image_way_back(world, facts, group, service);
-    if matches!(by_image, TargetSearch::Needs(_)) || !world.is_unsettled(service) {
+    if matches!(by_image, TargetSearch::Needs(_))
+        || !world.is_unsettled(service)
+        || is_mended_by_docker(world, group, service)
+    {
         return by_image;
     }
     if !world.knows_history(&service.id) {
@@ -132,12 +137,38 @@ pub fn way_back(world: &World, facts: &Facts, group: &GroupKey, service: &Servic
             let places = EditableFields { update: way.places.update.clone(), ..whole.places };
             TargetSearch::Found(Box::new(RollbackTarget { places, revision: whole.revision, ..*way }))
         }
+        // What that rollback took out is no way back.
+        TargetSearch::AlreadyRolledBack(ref change) if took_out(world, group, service, change, good) => by_image,
         _ if present.has_other_parts(good) => TargetSearch::Found(Box::new(whole)),
         TargetSearch::NoneKnown if present.verdict != RunVerdict::Ran && is_usable() => {
             TargetSearch::Found(Box::new(whole))
         }
         other => other,
     }
+}
+
+fn took_out(world: &World, group: &GroupKey, service: &Service, change: &ChangeId, revision: &Revision) -> bool {
+    let step = world.history(group).find(change).and_then(|entry| unit_of(world, group, entry, service).ok()?);
+    step.is_some_and(|(step, _)| match step.restore() {
+        Some(restore) => revision.is(&step.from.image, &restore.from.copy),
+        None => same(&revision.places.image, &step.from.image),
+    })
+}
+
+/// Returns whether Docker has taken the last update of a service back, or is doing so, and what it restores does not fail.
+pub(crate) fn is_mended_by_docker(world: &World, group: &GroupKey, service: &Service) -> bool {
+    let Some(rollback) = DockerRollback::of(world, group, service) else { return false };
+    let restarted = world.health(&service.id).and_then(|health| health.restarted);
+    !has_own_trouble(world, service) && restarted <= rollback.at
+}
+
+/// Returns the previous spec of a failing service, whatever speaks against it: it may have failed because something else was wrong,
+/// and `docker service rollback` would try it.
+pub(crate) fn last_resort(world: &World, group: &GroupKey, service: &Service) -> Option<RollbackTarget> {
+    let all = revisions(world, group, service);
+    let [present, previous, ..] = &all[..] else { return None };
+    let risks_tasks = previous.verdict == RunVerdict::FailedHere && world.runs_well_in(service) > 0;
+    (service.has_new_revision() && is_failing(world, service, present) && !risks_tasks).then(|| previous.into())
 }
 
 /// Finds the image that a service ran before its present one.
@@ -154,8 +185,13 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
     if !world.knows_history(&service.id) {
         return want(FactQuery::Tasks(service.id.clone()));
     }
+    let taken_out = DockerRollback::of(world, group, service).and_then(|rollback| rollback.image);
+    let is_mended = is_mended_by_docker(world, group, service);
     let is_target = |image: &str| {
-        !is_same_build(world, facts, group, image, service.image()) && evidence(world, group, service, image).is_good()
+        // Only for a service that works does the way back mean to undo a rollback.
+        (is_mended || !taken_out.is_some_and(|out| same(out, image)))
+            && !is_same_build(world, facts, group, image, service.image())
+            && evidence(world, group, service, image).is_good()
     };
     if let Some(previous) = service.previous.as_ref().filter(|previous| is_target(&previous.image)) {
         return TargetSearch::Found(Box::new(RollbackTarget {
@@ -165,6 +201,9 @@ pub(crate) fn image_way_back(world: &World, facts: &Facts, group: &GroupKey, ser
             at: last_use(world, group, service, &previous.image),
             revision: None,
         }));
+    }
+    if is_mended {
+        return TargetSearch::NoneKnown;
     }
     // What a console saw running may prove what the tasks do not.
     if !world.history(group).knows_sightings() {
@@ -191,6 +230,9 @@ pub(crate) fn journal_way(
     group: &GroupKey,
     service: &Service,
 ) -> Result<Option<TargetSearch>, ChangeId> {
+    if is_mended_by_docker(world, group, service) {
+        return Ok(None);
+    }
     let (mut now, mut redeployed) = (service.places.clone(), None);
     let deployed = external_deploy(world, group, service);
     for entry in world.history(group).newest_first() {
@@ -273,22 +315,6 @@ pub fn undoes_rollback(world: &World, group: &GroupKey, service: &Service, image
     }
     let previous = service.previous.as_ref().filter(|_| service.rollback().is_some());
     previous.is_some_and(|previous| same(&previous.image, image))
-}
-
-/// Returns whether somebody took an image out of a service by a rollback, and no change has brought it back since.
-pub(crate) fn was_rolled_back(world: &World, group: &GroupKey, service: &Service, image: &str) -> bool {
-    let verdict = |entry: &ChangeEntry| {
-        let (step, state) = unit_of(world, group, entry, service).ok()??;
-        let is_rollback = entry.record.as_ref()?.plan.kind == PlanKind::Rollback && !step.undoes_rollback;
-        let is_ordered_back = entry.slot.labels.state == ChangeState::RolledBackByUser;
-        match (same(&step.from.image, image), same(&step.to.image, image), state) {
-            (true, false, StepState::Done) => Some(is_rollback),
-            (false, true, StepState::Done) => Some(false),
-            (false, true, StepState::RolledBack) if is_ordered_back => Some(true),
-            _ => None,
-        }
-    };
-    undoes_rollback(world, group, service, image) || world.history(group).newest_first().find_map(verdict) == Some(true)
 }
 
 #[cfg(test)]

@@ -14,6 +14,10 @@ impl ChangeSlot {
         if self.labels.state.is_terminal() { self.written } else { None }
     }
 
+    pub(crate) fn was_open_at(&self, at: Time) -> bool {
+        self.created.is_some_and(|began| began <= at) && self.ended().is_none_or(|ended| at < ended)
+    }
+
     /// Returns whether the owner's last heartbeat is dated [`STILL`] ago or earlier. The leader dates it, so by any other clock
     /// this is only a suspicion.
     pub fn is_overdue(&self, now: Time) -> bool {

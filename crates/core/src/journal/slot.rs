@@ -119,6 +119,8 @@ impl SlotContent {
 
 /// The label with the temporary policies, as JSON; absent while there is none.
 const POLICIES: &str = "pinnace.policies";
+/// The label with a hold that stays in the engine's previous spec.
+const FORMER_HOLD: &str = "pinnace.former-hold";
 
 /// The label that names the job of a change, from before it is created.
 const JOB: &str = "pinnace.job";
@@ -178,6 +180,14 @@ impl SlotContent {
     /// Returns the policies that may still have to be restored; none if the label cannot be read.
     pub fn policies(&self) -> Vec<TemporaryPolicy> {
         self.json(POLICIES).unwrap_or_default()
+    }
+
+    pub(crate) fn former_hold(&self) -> Option<TemporaryPolicy> {
+        self.json(FORMER_HOLD)
+    }
+
+    pub fn set_former_hold(&mut self, hold: &TemporaryPolicy) {
+        self.set_json(FORMER_HOLD, Some(hold));
     }
 
     pub fn set_policies(&mut self, policies: &[TemporaryPolicy]) {

@@ -44,6 +44,13 @@ impl Plan {
         match self.kind {
             PlanKind::Redeploy => format!("Redeploy {subject}"),
             PlanKind::Scale => format!("Scale {subject}{to}"),
+            PlanKind::Rollback
+                if self.image_updates().all(|one| {
+                    one.step.action == StepAction::Update && one.image.keeps_image() && one.image.ends_leftover_hold()
+                }) =>
+            {
+                format!("End the leftover hold of {subject}")
+            }
             PlanKind::Rollback if steps.iter().any(|step| step.undoes_rollback()) => {
                 format!("Undo the rollback of {subject}{}{to}", if to.is_empty() { "" } else { "," })
             }

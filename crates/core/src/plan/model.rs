@@ -12,7 +12,7 @@ use super::stored;
 use crate::journal::{FIRST_VERSION, sorted_hash};
 use crate::plan::finding::{Code, Finding, Guess, Severity};
 use crate::swarm::id::{ChangeId, ServiceId};
-use crate::swarm::{GroupKey, SpecCopy, hex};
+use crate::swarm::{GroupKey, Service, SpecCopy, hex};
 use crate::time::Time;
 
 /// The purpose of a plan.
@@ -162,6 +162,36 @@ impl Plan {
     /// Returns whether the plan has a finding with this code about a service.
     pub(crate) fn finds(&self, code: Code, service: &str) -> bool {
         self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
+    }
+
+    /// Returns whether the service of an update failed before it. A member of a database never counts as back while it fails.
+    pub fn was_failing(&self, step: &Step) -> bool {
+        let failed =
+            step.image().is_some_and(|image| image.fared.failed) || self.finds(Code::AlreadyFailing, &step.name);
+        failed && self.kind == PlanKind::Pin && step.member_rule().is_none()
+    }
+
+    /// Returns whether it rolls a service back only because that was deployed with one that fails.
+    pub(crate) fn takes_along(&self, service: &Service) -> bool {
+        self.finds(Code::SameDeploy, &service.name)
+    }
+
+    /// Returns whether it is a rollback that has no good way back for a service which is down.
+    pub fn has_dead_end(&self) -> bool {
+        self.dead_ends().next().is_some()
+    }
+
+    /// Returns whether such a service has no step at all.
+    pub fn leaves_service_down(&self) -> bool {
+        self.dead_ends().any(|name| self.active().all(|(_, step)| step.name != *name))
+    }
+
+    fn dead_ends(&self) -> impl Iterator<Item = &String> {
+        let found = self
+            .findings
+            .iter()
+            .filter(|one| self.kind == PlanKind::Rollback && (one.is(Code::NoWayBack) || one.is(Code::NothingToDo)));
+        found.flat_map(|finding| &finding.services)
     }
 
     pub fn count(&self, severity: Severity) -> usize {

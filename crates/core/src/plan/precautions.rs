@@ -148,16 +148,11 @@ impl Planner<'_> {
     fn probe(&mut self, step: &Step, service: &Service) -> Option<Probe> {
         let chosen = self.options.care.probe.as_deref();
         let text = if self.kind == PlanKind::Rollback { chosen } else { chosen.or(service.label(PROBE_LABEL)) }?;
-        let on_host = |port: u16| {
-            let target = format!(":{port}/tcp (host)");
-            let entry = service.names.ports.iter().find(|entry| entry.ends_with(&target) || *entry == &target[1..])?;
-            Some(entry.strip_suffix(&target).and_then(|port| port.parse().ok()))
-        };
         let (why, hint) = match Probe::read(text) {
             Ok(None) => return None,
             Ok(_) if service.mode.is_job() || step.effect.restarts == 0 => return None,
-            Ok(Some(probe)) if on_host(probe.port).is_some() || !service.names.networks.is_empty() => {
-                return Some(Probe { published: on_host(probe.port).flatten(), ..probe });
+            Ok(Some(probe)) if probe.on_host(service).is_some() || !service.names.networks.is_empty() => {
+                return Some(Probe { published: probe.on_host(service).flatten(), ..probe });
             }
             Ok(Some(probe)) => (
                 format!(

@@ -11,7 +11,7 @@ use super::{ImageStep, PaceMeans, PlanKind, Step, StepAction};
 use crate::history::redone;
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, same};
-use crate::swarm::{HealthState, NodeLoads, STACK_IMAGE, Service};
+use crate::swarm::{GroupKind, HealthState, NodeLoads, STACK_IMAGE, Service};
 
 impl Planner<'_> {
     pub(super) fn check_steps(&mut self) {
@@ -19,6 +19,7 @@ impl Planner<'_> {
         let loads = world.loads();
         let pins = Self::doc(self.pins_after.as_ref());
         let is_rollback = self.kind == PlanKind::Rollback;
+        let has_several = self.steps.iter().filter(|step| step.action.is_active()).count() > 1;
         let mut queries = Vec::new();
         for step in self.steps.iter().filter(|step| step.action != StepAction::None) {
             let Some(service) = step.service().and_then(|of| world.services.get(of.id)) else { continue };
@@ -32,6 +33,9 @@ impl Planner<'_> {
             self.findings.extend(other_causes::check(world, service, step, is_rollback));
             let Some(image) = step.image() else { continue };
             self.findings.extend(self.circumstances(step, image, result, &loads));
+            if self.kind == PlanKind::Pin && has_several && self.group.kind == GroupKind::Stack {
+                self.findings.extend(other_causes::already_failing(world, service));
+            }
             // The images of edited pins are checked with their document.
             if self.kind != PlanKind::Pin
                 && !same(&image.to.image, service.image())

@@ -118,12 +118,16 @@ impl<'a> Database<'a> {
         Some(format!("it keeps a database in {} (`{}`)", clean(&found.target), clean(&found.source)))
     }
 
+    pub(crate) fn is_labelled(&self) -> bool {
+        self.is_certain() || MemberRole::of(self.service) != MemberRole::Unknown
+    }
+
     /// Returns whether both may be members of one database: of one group, and of one product as far as that is known.
     pub(crate) fn is_peer_of(&self, other: &Self) -> bool {
         let is_same_product = match (self.product, other.product) {
             (Some(one), Some(other)) => one.name == other.name,
             // What has no known product is a database by its labels.
-            _ => [self, other].iter().all(|one| one.is_certain() || MemberRole::of(one.service) != MemberRole::Unknown),
+            _ => self.is_labelled() && other.is_labelled(),
         };
         is_same_product && GroupKey::of(self.service) == GroupKey::of(other.service)
     }

@@ -235,7 +235,7 @@ impl<'a> HealthInput<'a> {
             };
         }
         match self.held_since() {
-            Some(since) if self.now.since(since) >= LONG_HOLD => HealthState::HeldLong,
+            Some(since) if self.now.since(since) >= LONG_HOLD || self.is_hold_broken() => HealthState::HeldLong,
             Some(_) => HealthState::Held,
             None if updating => HealthState::Updating,
             None => HealthState::Ok,
@@ -244,6 +244,14 @@ impl<'a> HealthInput<'a> {
 
     fn new_tasks(&self) -> impl Iterator<Item = &Task> {
         self.wanted().filter(|task| self.service.is_up_to_date(task))
+    }
+
+    /// Returns whether more tasks are new than the hold lets through, or another client's update has brought or kept its delay.
+    fn is_hold_broken(&self) -> bool {
+        let service = self.service;
+        let kept_delay = service.has_new_revision()
+            && !service.previous_differs.iter().any(|part| part.path == super::UPDATE_POLICY);
+        self.new_tasks().count() as u64 > service.policy.parallelism || service.rollback().is_some() || kept_delay
     }
 
     /// Returns since when the spec holds a rollout; `None` if it does not.

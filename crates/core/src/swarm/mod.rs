@@ -375,6 +375,17 @@ impl Service {
         task.image == self.image() && task.places.force_count() == self.places.force_count()
     }
 
+    /// Returns whether a task has the image and, as far as that is known, the template of the spec.
+    pub fn is_revision_of(&self, task: &Task) -> bool {
+        task.image == self.image() && task.rest.as_deref().is_none_or(|rest| *rest == self.template)
+    }
+
+    /// Returns whether the last write gave it another image, template or port.
+    pub(crate) fn has_new_revision(&self) -> bool {
+        self.previous.as_ref().is_some_and(|previous| previous.image != self.image())
+            || self.previous_differs.iter().any(SpecDifference::replaces_tasks)
+    }
+
     /// Returns whether its rollout, or the engine's rollback, is paused: it stays half-way until another update.
     pub fn is_rollout_paused(&self) -> bool {
         let state = self.update.as_ref().map(|update| &update.state);

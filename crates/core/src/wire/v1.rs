@@ -99,9 +99,23 @@ pub struct StatusService {
     /// What it has again although it was rolled back; absent if nothing is back, or that was accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<StatusReturned>,
+    /// Absent unless its last update was a rollback by Docker.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rolled_back: Option<StatusRolledBack>,
     /// What is known of it as a member of a database; absent if it is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<StatusMember>,
+}
+
+/// Docker's own rollback, in [`StatusService`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StatusRolledBack {
+    /// `engine` after a failed update, `client` for `docker service rollback`.
+    pub by: String,
+    pub at: Option<Time>,
+    /// The image that it took out; `null` if the image stayed, or is not known any more.
+    pub image: Option<String>,
+    pub text: String,
 }
 
 /// A member of a database, in [`StatusService`].
@@ -339,7 +353,8 @@ pub struct ExternalDeployEntry {
 pub struct ExternalDeployReport {
     /// The services that were recorded now, because their image was not known yet.
     pub recorded: Vec<ExternalDeployEntry>,
-    /// The names of services whose image is not known, but which have not run without trouble for long enough.
+    /// The names of services whose image is not known, but which have not run without trouble for long enough, or
+    /// did not pass their probe.
     pub unstable: Vec<String>,
 }
 

@@ -196,6 +196,17 @@ impl World {
         true
     }
 
+    /// Makes all running tasks of a service exit with code 1, as when something that they need is gone.
+    pub fn crash_tasks(&mut self, service: &str) {
+        let Ok(found) = self.find_service(service) else { return };
+        let running = self.tasks_of(&found.id).filter(|task| task.state == TaskState::Running);
+        for id in running.map(|task| Id::clone(&task.id)).collect::<Vec<_>>() {
+            self.exits(&id, 1);
+            self.set_state(&id, TaskState::Failed, "started", "task: non-zero exit (1)");
+        }
+        self.settle();
+    }
+
     fn ended(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let Behaviour::Exit { code, .. } = self.behaviour(task) else { return };

@@ -4,13 +4,13 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use pinnace_core::history::{
-    CandidateSource, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions, undoes_rollback,
-    way_back,
+    CandidateSource, DockerRollback, RollbackTarget, TargetSearch, evidence, had_others, offers_parts, revisions,
+    undoes_rollback, way_back,
 };
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::image::{digest_of, same, short};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::swarm::{GroupKey, HealthState, Service};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 
@@ -49,6 +49,7 @@ pub struct UndoneParts {
 /// The rollback of the selected service. It is kept: the footer and the availability of several
 /// actions need it.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct SelectedRollback {
     cluster: ClusterId,
     service: ServiceId,
@@ -63,6 +64,8 @@ pub struct SelectedRollback {
     pub(crate) has_other_edit: bool,
     /// Set if the service never had another image, and a plan offers the other parts that changed.
     pub(crate) offers_parts: bool,
+    /// Set if all that is wrong is the delay of an earlier hold.
+    pub(crate) ends_hold: bool,
     pub(crate) summary: Option<RollbackTargetSummary>,
 }
 
@@ -71,14 +74,20 @@ fn search(
     cluster: ClusterId,
     (one, group, service): (&ClusterState, GroupKey, &Service),
 ) -> SelectedRollback {
-    let search = way_back(&one.world, &one.facts, &group, service);
+    let ends_hold = one.world.state(&service.id) == HealthState::HeldLong && one.world.has_leftover_hold(service);
+    let search = if ends_hold { TargetSearch::NoneKnown } else { way_back(&one.world, &one.facts, &group, service) };
     let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
     let summary = match &search {
         TargetSearch::Found(target) => Some(summary(model.now, (one, &group, service), target)),
         _ => None,
     };
     let has_other_edit = one.world.other_edit(service).is_some();
-    let is_choice = has_none && !has_other_edit && had_others(&one.world, &group, service, model.now);
+    // Its plan could only try what Docker rolled back.
+    let would_undo =
+        one.world.state(&service.id).is_trouble() && DockerRollback::of(&one.world, &group, service).is_some();
+    let is_choice = has_none
+        && !ends_hold
+        && (would_undo || (!has_other_edit && had_others(&one.world, &group, service, model.now)));
     let is_without_image = search == TargetSearch::NoneKnown && !is_choice && !has_other_edit;
     SelectedRollback {
         cluster,
@@ -87,6 +96,7 @@ fn search(
         is_choice,
         offers_parts: is_without_image && offers_parts(&one.world, &group, service),
         has_other_edit,
+        ends_hold,
         search,
         summary,
     }

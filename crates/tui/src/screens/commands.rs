@@ -49,7 +49,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         match &rollback.search {
             _ if rollback.is_choice => return open_candidates(selection),
             // The plan names the edit, and how to undo it.
-            _ if rollback.has_other_edit || rollback.offers_parts => {}
+            _ if rollback.has_other_edit || rollback.offers_parts || rollback.ends_hold => {}
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
                 if was_scaled_last(&one.world, &group, service) =>
             {

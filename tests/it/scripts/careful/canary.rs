@@ -2,7 +2,7 @@
 
 use super::*;
 
-async fn held(policy: &str) -> (Swarm, [Value; 2]) {
+pub(super) async fn held(policy: &str) -> (Swarm, [Value; 2]) {
     let swarm = shop(policy);
     let before = policies(&swarm).await;
     let said = apply(&swarm.at("node-1"), "2", &["--canary", "1"]).await.exit(5);
@@ -12,7 +12,7 @@ async fn held(policy: &str) -> (Swarm, [Value; 2]) {
     (swarm, before)
 }
 
-async fn state(swarm: &Swarm) -> (Option<i32>, Value) {
+pub(super) async fn state(swarm: &Swarm) -> (Option<i32>, Value) {
     let said = swarm.at("node-3").run(&["status", "shop", "--json"]).await;
     let all = said.json();
     let web = all["services"].as_array().unwrap().iter().find(|one| one["member"] == "web").unwrap();

@@ -69,3 +69,22 @@ async fn a_probe_that_cannot_work_is_named_in_the_plan() {
     says(&apply(&operator, "2", &[]).await.exit(0), "warning no-probe: web: `pinnace.probe`: `80a` is not a port");
     assert!(!apply(&operator, "1", &["--probe", "off"]).await.exit(0).out.contains("no-probe"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn only_a_build_that_passes_its_probe_is_recorded() {
+    let swarm = shop(&format!("{NETWORK}labels = {{ 'pinnace.probe' = 'http://:8080/healthz' }}\n"));
+    let operator = swarm.at("node-1");
+    let config = operator.home().join("config.toml");
+    std::fs::write(&config, format!("probe_image = '{HUB}/busybox:1'\n")).unwrap();
+    for (tag, recorded, unstable) in [("500", 0, json!(["shop_web"])), ("2", 1, json!([]))] {
+        let image = swarm.image(&format!("app:{tag}")).1;
+        meddle(&swarm, "shop_web", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
+        pass(120).await;
+        let told =
+            operator.run(&["record", "shop_web", "--json", "--config", config.to_str().unwrap()]).await.exit(0).json();
+        assert_eq!(
+            (told["recorded"].as_array().unwrap().len(), &told["unstable"], jobs(&swarm).await),
+            (recorded, &unstable, 0)
+        );
+    }
+}

@@ -380,3 +380,15 @@ async fn each_order_to_continue_takes_one_member_however_long_the_reason_is() {
         assert!(done < 3 && tags(&swarm) == ["2"; 3]);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_bad_variable_is_rolled_back_in_the_primary_too() {
+    let swarm = stack(Reach::Port).led_by(1);
+    let before = swarm.specs(&MEMBERS).await;
+    for name in MEMBERS {
+        meddle(&swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"][1] = json!("SIM_BEHAVIOUR=no-stream"));
+    }
+    pass(120).await;
+    swarm.at("node-1").run(&["rollback", "db", "--ack"]).await.exit(0);
+    assert_eq!(swarm.specs(&MEMBERS).await, before);
+}

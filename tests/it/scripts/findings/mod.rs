@@ -275,6 +275,8 @@ fn no_finding_is_left_out() {
         Code::NewCombination,
         Code::DatabaseMounts,
         Code::SameDeploy,
+        Code::AlreadyFailing,
+        Code::LeftoverHold,
         Code::NoCanary,
         Code::NoProbe,
         Code::MemberOrder,

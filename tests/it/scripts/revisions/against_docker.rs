@@ -1,4 +1,4 @@
-//! Random sequences of deploys, each played twice: once it ends with `docker service rollback`, and once with pinnace's.
+//! Random sequences of deploys, outages and rollbacks by Docker. Each ends once with `docker service rollback`, and once with pinnace's.
 
 use std::fmt::Write;
 
@@ -64,15 +64,29 @@ async fn played(seed: u64) -> (Swarm, usize, String) {
     );
     let replicas = 1 + dice.below(4);
     let swarm = swarm_of(&["web"], replicas, &story);
+    let mut mishaps = Dice(!seed);
     for _ in 0..=dice.below(3) {
+        if let seconds @ 1.. = mishaps.one(&[0, 0, 0, 15, 60]) {
+            writeln!(story, "an outage of {seconds} s").unwrap();
+            outage(&swarm, "web", seconds).await;
+        }
         let mut edited = spec(&swarm, "web").await;
         let (what, wait) = (edit(&swarm, &mut dice, &mut edited), dice.one(&[2, 8, 40, 400]));
         writeln!(story, "{what}, {wait} s: {}", edited["TaskTemplate"]).unwrap();
         meddle(&swarm, "web", |spec| *spec = edited);
         pass(wait).await;
+        if mishaps.below(4) == 0 {
+            story.push_str("docker service rollback\n");
+            docker_rollback(&swarm, "web");
+            pass(20).await;
+        }
     }
     // Nobody rolls back before a failure shows.
     pass(dice.one(&[45, 200])).await;
+    if mishaps.below(4) == 0 {
+        story.push_str("the registry is down\n");
+        break_registry(&swarm, Misbehaviour::Down);
+    }
     (swarm, replicas, story)
 }
 
@@ -89,10 +103,11 @@ async fn a_rollback_restores_service_wherever_dockers_does() {
         let by_docker = healthy(&swarm, "web").await.len().min(replicas);
         let (swarm, _, story) = played(seed).await;
         let was_failing = healthy(&swarm, "web").await.len() < replicas;
-        let said = roll_back(&swarm.at("node-1"), &["web", "--ack"]).await;
+        let said = roll_back(&swarm.at("node-1"), &["web", "--ack", "--unverified"]).await;
         pass(120).await;
         let by_us = healthy(&swarm, "web").await.len();
-        if by_us < by_docker {
+        // Of a service that works, an acknowledged rollback may bring what the registry cannot deliver.
+        if by_us < by_docker && (was_failing || !story.contains("the registry is down")) {
             failures.push(format!(
                 "seed {seed}: {by_us} of {replicas} run, and with Docker {by_docker}\n{story}{}{}",
                 said.out, said.err
@@ -105,4 +120,45 @@ async fn a_rollback_restores_service_wherever_dockers_does() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(worlds < 12 || restored >= 1, "no world needed a rollback");
     assert!(worlds < 40 || (restored >= 5 && only_by_us >= 1), "{restored}, {only_by_us}");
+}
+
+fn fails_by_itself(template: &Value) -> bool {
+    let text = template.to_string();
+    ["app:crash", "app:late", "SIM_BEHAVIOUR", "node.labels.a==b", &(1_u64 << 44).to_string()]
+        .iter()
+        .any(|bad| text.contains(bad))
+}
+
+/// A previous spec whose tasks the engine has forgotten looks the same whether it worked or not, and is the one exception.
+#[tokio::test(start_paused = true)]
+async fn without_an_acknowledgement_a_rollback_does_no_harm() {
+    let first = random::number("PINNACE_SEED").unwrap_or(0);
+    let (mut moved, mut failures) = (0, Vec::new());
+    for seed in first..first + random::number("PINNACE_WORLDS").unwrap_or(sample::amount(24, 200)) {
+        let (swarm, replicas, story) = played(seed).await;
+        outage(&swarm, "web", [0, 0, 15, 60][usize::try_from(seed % 4).unwrap()]).await;
+        let (before, was_healthy) = (service(&swarm, "web").await, healthy(&swarm, "web").await.len() >= replicas);
+        let tasks: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/tasks", &[]).await.1).unwrap();
+        let said = roll_back(&swarm.at("node-1"), &["web", "--unverified"]).await;
+        let (old, new) = (&before["Spec"]["TaskTemplate"], &spec(&swarm, "web").await["TaskTemplate"]);
+        let is_same = |one: &Value, other: &Value| {
+            ["ContainerSpec", "Resources", "Placement"].iter().all(|part| one[part] == other[part])
+        };
+        if is_same(old, new) {
+            continue;
+        }
+        moved += 1;
+        let previous = &before["PreviousSpec"]["TaskTemplate"];
+        let by_docker = before["UpdateStatus"]["State"].as_str().is_some_and(|state| state.starts_with("rollback"))
+            && !is_same(old, previous);
+        let has_ended = |task: &Value| task["Status"]["Err"].is_string() || task["Status"]["State"] == "complete";
+        let is_forgotten = is_same(new, previous)
+            && !by_docker
+            && !tasks.iter().any(|task| is_same(&task["Spec"], new) && has_ended(task));
+        if (fails_by_itself(new) && !is_forgotten) || (by_docker && was_healthy && !fails_by_itself(old)) {
+            failures.push(format!("seed {seed}: {new}\n{story}{}{}", said.out, said.err));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    assert!(moved > 0, "no world was rolled back");
 }

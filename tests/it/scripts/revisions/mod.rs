@@ -1,7 +1,10 @@
 //! Rollbacks of whole revisions: what is restored, at which pace, and that it survives kills.
 
 mod against_docker;
+mod dead_ends;
+mod docker_rollbacks;
 mod kills;
+mod newest_deploy;
 mod pace;
 mod parts;
 mod stacks;
@@ -9,15 +12,19 @@ mod stacks;
 use std::collections::BTreeSet;
 
 use serde_json::json;
-use swarm_sim::{ConfigOrSecret, ServiceUpdate};
+use swarm_sim::{ConfigOrSecret, Fault, Misbehaviour, ServiceUpdate};
 
-use crate::scripts::rollouts::meddle;
+use crate::scripts::databases::says;
+use crate::scripts::rollouts::{fault, meddle};
 use crate::scripts::*;
 
 /// A value that must be stored nowhere.
 const MARKER: &str = "hunter2-4f9c";
 /// The delay lets the engine see a failure before it stops the next task, as a health check does.
 const ONE_BY_ONE: &str = "UpdateConfig = { Parallelism = 1, FailureAction = 'pause', Delay = 3000000000 }\n";
+
+const ROLLS_BACK: &str =
+    "UpdateConfig = { Parallelism = 1, FailureAction = 'rollback', Order = 'start-first', Monitor = 8000000000 }\n";
 
 /// Returns a swarm whose services have run `app:1.0.0` for long enough to prove it; `spec` has further keys of their specs.
 fn swarm_of(services: &[&str], replicas: usize, spec: &str) -> Swarm {
@@ -72,7 +79,7 @@ pub(super) fn secret(swarm: &Swarm, name: &str) -> Value {
     json!([{"SecretID": id.to_string(), "SecretName": name, "File": {"Name": "pw", "UID": "0", "GID": "0", "Mode": 292}}])
 }
 
-fn docker_rollback(swarm: &Swarm, service: &str) {
+pub(super) fn docker_rollback(swarm: &Swarm, service: &str) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
         let (spec, version) = (found.spec.value.clone(), found.index);
@@ -80,6 +87,41 @@ fn docker_rollback(swarm: &Swarm, service: &str) {
         let _ =
             world.update_service(service, ServiceUpdate { version, spec, rollback: true, ..ServiceUpdate::default() });
     });
+}
+
+/// Writes every service of the stack `shop`, as `docker stack deploy` does, and waits for the rollouts.
+async fn release(swarm: &Swarm, tags: &[(&str, &str)]) {
+    for (name, tag) in tags {
+        deploy(swarm, &format!("shop_{name}"), tag, |spec| {
+            spec["Labels"]["com.docker.stack.image"] = json!(format!("{HUB}/app:{tag}"))
+        });
+    }
+    pass(30).await;
+}
+
+/// Checks a file of the stack `shop` with these tags.
+async fn gate(operator: &Operator, tags: &[(&str, &str)]) -> Said {
+    let (file, mut text) = (operator.home().join("stack.yml"), "services:\n".to_owned());
+    text.extend(tags.iter().map(|(name, tag)| format!("  {name}:\n    image: {HUB}/app:{tag}\n")));
+    std::fs::write(&file, text).unwrap();
+    operator.run(&["check", "shop", "--stack-file", file.to_str().unwrap()]).await
+}
+
+/// Lets every task of a service crash for a while, through no fault of its own.
+async fn outage(swarm: &Swarm, service: &str, seconds: u64) {
+    for _ in 0..seconds {
+        pass(1).await;
+        swarm.sim.with(|world| world.crash_tasks(service));
+    }
+}
+
+fn break_registry(swarm: &Swarm, how: Misbehaviour) {
+    fault(swarm, Fault::Registry { host: HUB.to_owned(), how, seconds: 0.0 });
+}
+
+fn tag(swarm: &Swarm, service: &str) -> String {
+    let image = swarm.sim.with(|world| world.find_service(service).unwrap().spec.image.clone());
+    image.split('@').next().unwrap().rsplit(':').next().unwrap().to_owned()
 }
 
 async fn service(swarm: &Swarm, name: &str) -> Value {

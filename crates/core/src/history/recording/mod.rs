@@ -8,6 +8,7 @@ pub use registries::{RegistryOutage, RegistryWatch};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::change::Probe;
 use crate::history::external_deploy_detection::{fresh, record};
 use crate::history::{EventSearch, HealthWatch, search_events};
 use crate::image::registry::{Fact, FactQuery, Facts};
@@ -97,6 +98,8 @@ impl Recorder {
             for (group, _) in world.groups() {
                 let (mut found, _) = fresh(world, group, now, MINUTE, "");
                 found.retain(|deploy| self.images.get(&deploy.service_id) != Some(&deploy.places.image));
+                // Watching asks no probe, and without one it is not known that such a service works.
+                found.retain(|deploy| world.services.get(&deploy.service_id).and_then(Probe::of_label).is_none());
                 if !found.is_empty() {
                     self.images
                         .extend(found.iter().map(|deploy| (deploy.service_id.clone(), deploy.places.image.clone())));

@@ -138,8 +138,8 @@ impl Outdated {
             Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),
             Fact::Known { value: now, .. } => {
                 self.moved = Some(true);
-                if rolled_back.has(image, Some(now)) {
-                    return self.notes.push(format!("what `{tag}` names now was rolled back"));
+                if let Some(reversal) = rolled_back.find(image, Some(now)) {
+                    return self.notes.push(format!("what `{tag}` names now {}", reversal.describe()));
                 }
                 let (tag, image, built) = (tag.to_owned(), text.to_owned(), built(text, facts));
                 if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
@@ -160,9 +160,10 @@ impl Outdated {
             for (_, tag) in newer.all.iter().filter(|(its, _)| *its == level) {
                 let text = format!("{}:{tag}", image.repository());
                 let built = built(&text, facts);
-                if rolled_back.has(&ImageRef { tag: Some(tag.clone()), ..image.clone() }, facts.digest(&text).as_ref())
+                if let Some(reversal) = rolled_back
+                    .find(&ImageRef { tag: Some(tag.clone()), ..image.clone() }, facts.digest(&text).as_ref())
                 {
-                    self.notes.push(format!("{tag} was rolled back"));
+                    self.notes.push(format!("{tag} {}", reversal.describe()));
                 } else if built.zip(self.built).is_some_and(|(theirs, ours)| theirs < ours) {
                     self.notes.push(format!("{tag} was built before what runs"));
                 } else {

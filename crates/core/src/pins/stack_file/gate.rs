@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::variables::{Variables, replaced};
 use super::yaml::image_lines;
-use crate::history::RolledBack;
+use crate::history::{DockerRollback, Reversal, RolledBack};
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, digest_of, is_equivalent, is_named};
 use crate::pins::{PinDoc, export};
@@ -74,7 +74,17 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
             .iter()
             .find(|(one, _)| one.id == service.id)
             .filter(|_| in_force.effective(group, service).is_some());
-        if !is_it(service.image()) && RolledBack::of(world, group, service).has(image, digest.as_ref()) {
+        if let Some(rollback) = DockerRollback::of(world, group, service)
+            && (rollback.image.is_none() || !rollback.edits.is_empty())
+            && is_it(rollback.image.unwrap_or(service.image()))
+        {
+            let message = format!("{}, and the file may bring that back", rollback.describe());
+            found.push(
+                about(Severity::Warning, Code::BringsBack, message).hint("make sure that the file mends what failed"),
+            );
+        }
+        let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());
+        if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
             found.push(finding.hint(format!("name a build that works; {write} what was restored")));
         } else if let Some((_, pin)) = pinned.filter(|(_, pin)| is_named(pin, service.image()) && !is_it(pin)) {

@@ -1,7 +1,7 @@
 //! Findings about services in which an image failed before, or fails now.
 
 use super::image_check_input::{FindingWithoutSubject, ImageCheckInput, ImageCheckReason};
-use crate::history::{evidence, failed_here, was_rolled_back};
+use crate::history::{Reversal, RolledBack, evidence, failed_here};
 use crate::image::same;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::swarm::world::World;
@@ -20,7 +20,11 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             "failed here before"
         } else if case.by != ImageCheckReason::Back
             && !texts.iter().any(|text| same(text, service.image()))
-            && texts.iter().any(|text| was_rolled_back(case.world, case.group, service, text))
+            && matches!(
+                RolledBack::of(case.world, case.group, service)
+                    .find(case.image, case.facts.digest(&case.image.text).as_ref()),
+                Some(Reversal::Ordered | Reversal::WithOtherEdits)
+            )
         {
             "was rolled back here"
         } else {

@@ -3,18 +3,19 @@
 
 use super::local_images::where_it_ran;
 use super::lookup_diagnosis::failure;
-use crate::history::{landings, ran_here};
+use crate::history::{evidence, landings, ran_here};
 use crate::image::ImageRef;
 use crate::image::registry::LookupError;
 use crate::plan::check::image_check_input::{FindingWithoutSubject, ImageCheckInput};
 use crate::plan::finding::{Code, Severity};
-use crate::swarm::Service;
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, Service};
 
 /// Judges a failed look-up for a service that rolls back to the image.
 ///
-/// A digest that ran here needs no registry: nodes that ran it have it cached. The result is then a warning
+/// The previous spec and a digest that ran here need no registry: nodes that ran it have it cached. The result is then a warning
 /// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
-/// task must have run it. A digest that never ran here stays an error.
+/// task must have run it, unless the service fails anyway. Any other image stays an error.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {
@@ -26,13 +27,26 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     let lands = landings(case.world, case.group, service, &case.image.text);
     let ran = case.image.digest.is_some() && ran_here(case.world, case.group, service, &case.image.text);
     let cached = !lands.is_empty() && lands.iter().all(|land| land.ran);
-    if !ran || (*why == LookupError::NotFound && !cached) {
+    let is_gone = *why == LookupError::NotFound && !cached;
+    let may_go = if has_copy(case.world, case.group, service, case.image) {
+        !is_gone || case.world.is_unsettled(service)
+    } else {
+        ran && !is_gone
+    };
+    if !may_go {
         return said;
     }
     let message = format!("{}; {}", reason(case.image, why), where_it_ran(case, service));
     let hint = "press `!` (`--unverified`) to go on without the registry: nodes without the cached image cannot \
                 start it";
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
+}
+
+/// Returns whether an image is that of the previous spec, or of a task that likely ran.
+pub(crate) fn has_copy(world: &World, group: &GroupKey, service: &Service, image: &ImageRef) -> bool {
+    let is_previous = service.previous.as_ref().is_some_and(|previous| previous.image == image.text);
+    image.text != service.image()
+        && (is_previous || (image.digest.is_some() && evidence(world, group, service, &image.text).likely_ran))
 }
 
 /// Explains in one clause why the registry does not verify an image.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::history::ran_here;
+use crate::history::evidence;
 use crate::image::base_system::BaseSystem;
 use crate::image::registry::{FactQuery, Facts, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
 use crate::image::release::{Release, is_older};
@@ -110,7 +110,7 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
-    let ran = ran_here(case.world, case.group, service, &before.text);
+    let ran = evidence(case.world, case.group, service, &before.text).ran_healthy();
     let known = if ran { "which ran healthy here" } else { "which this service had" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);

@@ -321,7 +321,7 @@ codes! {
         "nothing to do: no pin differs from the pins in force";
         "Edit the pins first.";
         "pinnace's plans";
-    NoWayBack = "no-way-back", "info; error if you name a target, or if the copy of the revision that worked is gone":
+    NoWayBack = "no-way-back", "info; warning if the plan tries the previous spec all the same; error if you name a target, or if the copy of the revision that worked is gone":
         "No earlier image is proven to have run well here, or every revision that the engine still has failed.";
         "nothing to do: no earlier image is known to have run well in shop_api";
         "Choose one of the images that the service had (`B`, `--to`), or pin the image it should run.";
@@ -347,7 +347,7 @@ codes! {
         "Make sure where the newest data is, or leave the mount out (`--without mounts`).";
         "pinnace's rollbacks";
     SameDeploy = "same-deploy", "info":
-        "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone.";
+        "Healthy services of the stack changed within two minutes of the failing ones, or in the same change. The plan leaves them alone unless you add them.";
         "likely the same deploy also changed api, web; they run, and stay";
         "Add them with `--whole-deploy`, or with the key that the plan names, if they need the version of the others.";
         "the times of the engine's last updates";
@@ -356,6 +356,16 @@ codes! {
         "1.1.0 runs well in 1 task, so that may not be the cause; this plan replaces it too";
         "Find the cause first: a node, or something that the service needs at its start.";
         "the engine's tasks";
+    AlreadyFailing = "already-failing", "info":
+        "One of several services that the plan updates fails already. If it fails with the new image too, all of them are rolled back.";
+        "it fails already, so it will likely fail with the new image too, which undoes the other updates";
+        "Update it alone first, or apply with `--on-failure continue`.";
+        "the engine's tasks";
+    LeftoverHold = "leftover-hold", "info; warning if a rollout waits behind it":
+        "The service has the endless update delay of a canary's hold, and no change holds it. The plan removes that delay.";
+        "its update policy has the endless delay of an earlier hold; it gets the policy from before that hold";
+        "If tasks wait behind it, they get the image of the spec. Use `--to` if they should get another one.";
+        "the service's spec, and the journal";
     FailedHere = "failed-here", "warning":
         "This image failed here before, or was rolled back.";
         "2.9 failed here before";
@@ -457,8 +467,8 @@ codes! {
         "Mend the label, or plan with another `--probe`, or `--probe off`.";
         "Docker Engine 28.5, measured";
     NotVerified = "not-verified", "warning with a separate acknowledgement":
-        "No registry verifies the image. It is a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";
-        "ghcr.io cannot be reached: connection refused; starts on host-2, where the image ran: likely still cached";
+        "No registry verifies the image. It is that of the previous spec or a digest that ran here, so nodes that ran it may have it cached; or it is taken for an image that was built on the nodes, because it ran in the service, the engine has it, or the service's present image is in no registry either.";
+        "ghcr.io cannot be reached: connection refused; starts on host-2, which had the image: likely still cached";
         "Press `!` in the plan, or use `--unverified`, to go on without the registry; `w` and `--ack` do not accept it.";
         "observed on Docker Engine 20.10: a node starts a digest it has cached without asking the registry";
     NotSigned = "not-signed", "error":
@@ -476,7 +486,7 @@ codes! {
         "line 4 has app:1.0, and the pin is app:1.1";
         "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
         "observed with `docker stack deploy` 28";
-    BringsBack = "brings-back", "error":
+    BringsBack = "brings-back", "error; warning if Docker rolled back more than the image":
         "The stack file names an image that was rolled back in this service.";
         "line 4 has app:1.2, which was rolled back";
         "Name a build that works; `pinnace pins STACK --write FILE` writes what was restored.";

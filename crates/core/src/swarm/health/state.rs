@@ -19,7 +19,7 @@ pub enum HealthState {
     Degraded,
     /// Tasks are pending: wanted, but not running yet.
     Pending,
-    /// A canary has been held for an hour.
+    /// A hold that needs attention: it has lasted for an hour, has spread, or belongs to no change.
     HeldLong,
     /// Some tasks are new, and the others wait for a decision.
     Held,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{GroupKey, Health, HealthState, STUCK, Service, Task, assess, is_about_image};
+use crate::swarm::{GroupKey, Health, HealthState, SETTLED, STUCK, Service, Task, assess, is_about_image};
 use crate::time::Time;
 
 /// The health of each service, by its id.
@@ -81,6 +81,15 @@ impl World {
         self.health.counts.iter().map(|(state, count)| (*state, *count)).filter(|(_, count)| *count > 0)
     }
 
+    /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.
+    pub fn has_leftover_hold(&self, service: &Service) -> bool {
+        if !service.is_held() || !self.knows_journal() {
+            return false;
+        }
+        let open = self.history(&GroupKey::of(service)).unfinished();
+        open.is_none_or(|entry| entry.slot.labels.policies().iter().all(|policy| policy.service != service.id))
+    }
+
     /// Counts the services whose state needs attention, missing ones included.
     pub fn troubled(&self) -> usize {
         self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
@@ -138,6 +147,14 @@ impl World {
         let mut health = assess(service, tasks, &self.nodes, now, self.health.stuck.unwrap_or(STUCK));
         if let (Some(crashes), Some(count)) = (&mut health.crashes, self.crashes.last_hour(id, now)) {
             crashes.last_hour = count;
+        }
+        // A console may read a new hold before the slot that names it.
+        let is_old = || service.updated.is_none_or(|at| now.since(at) >= SETTLED);
+        if (health.state == HealthState::HeldLong || (health.state == HealthState::Held && is_old()))
+            && self.has_leftover_hold(service)
+        {
+            health.state = HealthState::HeldLong;
+            health.waits = Some("an earlier hold left its endless delay: updates stand still".to_owned());
         }
         let last = self.health.get(id);
         if health.state == HealthState::Ok && self.membership(service).is_some_and(|member| member.trouble.is_some()) {

@@ -10,7 +10,7 @@ use crate::execute::run::ChangeRun;
 use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
 use pinnace_core::journal::StepState;
 use pinnace_core::plan::ImageStep;
-use pinnace_core::swarm::{TaskState, UpdateState};
+use pinnace_core::swarm::{Service, TaskState, UpdateState};
 
 impl ChangeRun {
     /// Adds the policy of an update for the next write of the slot; returns whether it is new.
@@ -104,17 +104,22 @@ impl ChangeRun {
 
     /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the slot.
     async fn restore_policy(&mut self, step: &ImageStep) -> Result<(), LeaseLost> {
+        let hold = self.policies.iter().find(|policy| policy.service == step.service && policy.is_hold()).cloned();
+        let mut may_return = false;
         let mut tries = 0;
         while let Some(now) = spec_edit::read(step, self, &mut tries).await? {
             // Another write would continue a rollout that the first one has resumed.
-            let had_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
             let is_quiet =
                 matches!(now.service.update.as_ref().map(|update| &update.state), None | Some(UpdateState::Completed))
-                    || (had_hold && !now.service.is_rollout_paused());
+                    || (hold.is_some() && !now.service.is_rollout_paused());
             let has_arrived = self.paced_steps().iter().any(|(at, paced)| {
                 paced.service == step.service && matches!(self.state_of(*at), StepState::Done | StepState::RolledBack)
             });
-            if !(now.is_paced() || (is_quiet && has_arrived && now.was_paced(&self.policies))) {
+            may_return = now.was_paced(&self.policies);
+            // After another client's deploy that runs, the previous spec is only a canary that nobody released.
+            let is_needless =
+                may_return && is_quiet && (has_arrived || (hold.is_some() && self.runs_whole(&now.service).await));
+            if !now.is_paced() && !is_needless {
                 break;
             }
             self.keeper.fresh().await?;
@@ -129,6 +134,24 @@ impl ChangeRun {
             tries += 1;
         }
         self.policies.retain(|policy| policy.service != step.service);
-        self.write(|_| ()).await
+        self.write(move |labels| {
+            if may_return && let Some(hold) = &hold {
+                labels.set_former_hold(hold);
+            }
+        })
+        .await
+    }
+
+    /// Returns whether all tasks of a service run its spec, and none has failed with it.
+    async fn runs_whole(&self, service: &Service) -> bool {
+        let Ok(tasks) = self.cluster.docker.tasks_of(&service.id).await else { return false };
+        tasks.iter().all(|task| {
+            let is_new = service.is_revision_of(task);
+            if task.desired <= TaskState::Running {
+                is_new && task.state == TaskState::Running
+            } else {
+                !(is_new && task.failed())
+            }
+        })
     }
 }

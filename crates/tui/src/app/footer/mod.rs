@@ -14,7 +14,7 @@ use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, resolve_for};
 use crate::config::{Binding, StyleRole, Theme};
 use crate::dialogs::{footer_input, login};
-use crate::model::rollback::{RollbackTargetSummary, UndoneParts, target_summary};
+use crate::model::rollback::{RollbackTargetSummary, UndoneParts, selected_rollback, target_summary};
 use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 use crate::model::{Model, Notice};
@@ -192,6 +192,9 @@ fn footer_key(state: &State, selection: &Selection<'_>, binding: &Binding<'_>, r
         (Some(dialog), _) => dialog_label(state, dialog, action),
         _ if opens_change => "open the change".to_owned(),
         _ if let Some(label) = state.top().label(&state.model, selection, action) => label,
+        (_, Action::Rollback) if selected_rollback(&state.model, selection).is_some_and(|one| one.ends_hold) => {
+            "end the hold".to_owned()
+        }
         (_, Action::ToPin) => pin_label(state, selection, room),
         (_, Action::ScaleUp) if replicas(state, selection) == Some(0) => "start".to_owned(),
         (_, Action::ScaleDown) if replicas(state, selection) == Some(1) => "stop".to_owned(),

@@ -266,7 +266,7 @@ fn details(model: &Model, screen: &CandidatesState) -> Option<TextDialog> {
     let (one, row) = (&model.clusters[screen.cluster], screen.choice()?);
     let image = clean(&row.places.image);
     let when = row.last.map(|at| format!("{} {}", at.date(model.offset), at.clock(model.offset)));
-    let mut lines = vec![format!("image    {image}"), format!("result   {}", row.fared.describe())];
+    let mut lines = vec![format!("image    {image}"), format!("result   {}", row.describe_outcome())];
     lines.extend(when.map(|when| format!("last ran {when}")));
     lines.push(format!("registry {}", pullable(one, row).0));
     lines.extend(about(one, row).iter().map(|part| format!("         {part}")));

@@ -130,7 +130,7 @@ fn columns<'a>(
             ImageRunOutcome::Unknown | ImageRunOutcome::Never => StyleRole::Dim,
             _ => StyleRole::Text,
         };
-        pen.column(role, &row.fared.describe(), cells);
+        pen.column(role, &row.describe_outcome(), cells);
     });
     let registry = Column::left("REGISTRY", registry, |pen, row: &RollbackCandidate, cells| {
         let (word, known) = pullable(one, row);

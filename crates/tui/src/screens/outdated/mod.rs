@@ -27,6 +27,9 @@ use crate::msg::Effect;
 use crate::prompts::TextDialog;
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 
+/// The most task histories that are asked for at once.
+const HISTORIES: usize = 20;
+
 pub(crate) const ACTIONS: &[Action] = &[Action::Open, Action::Mark, Action::MarkAll, Action::Details];
 
 #[derive(Clone, Debug)]
@@ -70,6 +73,8 @@ impl OutdatedState {
         let offered: BTreeSet<&ServiceId> =
             self.rows.iter().filter(|row| !row.offers.is_empty()).map(|row| &row.service).collect();
         self.marks.retain(|service| offered.contains(service));
+        let unread = offered.iter().filter_map(|id| RolledBack::task_query(world, world.services.get(*id)?));
+        self.wants.extend(unread.take(HISTORIES));
     }
 
     fn at(&self) -> usize {

@@ -31,6 +31,18 @@ pub(crate) fn has_finished(service: &Service, tasks: &[Task]) -> bool {
     may_end(service) && has_completed(service, tasks) && newest(service, tasks).all(|task| task.state.is_over())
 }
 
+/// Returns whether a service is a job or a one-shot, such as a migration, also if its last run failed or still goes on.
+pub(crate) fn runs_once(service: &Service, tasks: &[Task]) -> bool {
+    if !may_end(service) {
+        return service.mode.is_job();
+    }
+    let is_end_of_run = |task: &Task| {
+        task.state.is_over() && task.state != TaskState::Shutdown && service.server_sign(task, tasks).is_none()
+    };
+    tasks.iter().any(|task| task.state == TaskState::Complete && is_end_of_run(task))
+        || (service.restart == RestartCondition::None && tasks.iter().all(is_end_of_run))
+}
+
 /// Returns whether the engine's `paused` only stands for the end of a one-shot: every slot has run the present template, or
 /// still does, so that an edit has nothing to resume.
 pub fn is_paused_by_its_end(service: &Service, tasks: &[Task]) -> bool {

@@ -1,6 +1,9 @@
 //! The step that gives a service an image: an update, a rollback or a redeploy.
 
+mod dead_ends;
 pub mod judge;
+mod leftover_hold;
+mod named_targets;
 pub(crate) mod notes;
 pub(crate) mod other_causes;
 pub mod pace;
@@ -22,7 +25,7 @@ use crate::image::digest_of;
 use crate::journal::Direction;
 use crate::plan::edits::SpecEdit;
 use crate::swarm::id::ServiceId;
-use crate::swarm::{TEMPLATE, UPDATE_POLICY, UntouchedHash};
+use crate::swarm::{HOLD_DELAY, TEMPLATE, UPDATE_POLICY, UntouchedHash};
 use crate::text::sanitize::{clean, quoted};
 
 /// The data of a step about an image. A service that stays as it is has such a step without edits.
@@ -128,12 +131,22 @@ impl ImageStep {
     pub fn starts_first(&self) -> bool {
         let is_start_first =
             |policy: &serde_json::Value| policy.get("Order").is_some_and(|order| order == "start-first");
-        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.after.as_ref().is_some_and(is_start_first))
+        !self.ends_leftover_hold()
+            && self
+                .edits
+                .iter()
+                .any(|edit| edit.path == UPDATE_POLICY && edit.after.as_ref().is_some_and(is_start_first))
     }
 
     /// Returns whether the step switches the service's update policy to stop-first, which no rollback takes back.
     pub fn stops_first(&self) -> bool {
-        self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
+        !self.ends_leftover_hold() && self.edits.iter().any(|edit| edit.path == UPDATE_POLICY && edit.kept)
+    }
+
+    pub(crate) fn ends_leftover_hold(&self) -> bool {
+        self.edits.iter().any(|edit| {
+            edit.path == UPDATE_POLICY && edit.before.as_ref().is_some_and(|policy| policy["Delay"] == HOLD_DELAY)
+        })
     }
 
     /// Returns why only an order returns the service to the image before, once the step is done.
@@ -186,7 +199,8 @@ impl Describe for ImageStep {
             };
         }
         let order = if self.stops_first() { "--update-order stop-first " } else { "" };
-        format!("docker service update {order}--image {} {}", quoted(&self.to.image), quoted(&step.name))
+        let delay = if self.ends_leftover_hold() { "--update-delay 0s --update-monitor 5s " } else { "" };
+        format!("docker service update {delay}{order}--image {} {}", quoted(&self.to.image), quoted(&step.name))
     }
 
     fn service(&self) -> Option<StepService<'_>> {

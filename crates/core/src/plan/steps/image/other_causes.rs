@@ -42,6 +42,17 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
     edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))))
 }
 
+/// Says that a service fails before its update.
+pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Finding> {
+    let state = world.state(&service.id);
+    if !state.is_loop() && !matches!(state, HealthState::Failing | HealthState::Paused) {
+        return None;
+    }
+    let message = "it fails already, so it will likely fail with the new image too, which undoes the other updates";
+    let hint = "update it alone first, or apply with `--on-failure continue`";
+    Some(about(service, Severity::Info, Code::AlreadyFailing, message).hint(hint))
+}
+
 /// Warns about an edit of more than the image after which a service has not run well. `effect` is what the plan does to the
 /// service; `None` if it leaves it alone.
 pub(super) fn other_edit(world: &World, service: &Service, effect: Option<&str>) -> Option<Finding> {

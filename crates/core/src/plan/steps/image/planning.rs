@@ -182,6 +182,13 @@ impl Planner<'_> {
         chosen: Option<ChosenParts>,
     ) {
         let (parts, result) = chosen.map(|chosen| (Box::new(chosen.parts), chosen.result)).unzip();
+        let (freed, own_policy) =
+            if action.is_active() { self.without_leftover_hold(service, target).unzip() } else { (None, None) };
+        let target = freed.as_ref().unwrap_or(target);
+        let result = match own_policy {
+            Some(policy) => Some(Service { policy, ..result.unwrap_or_else(|| service.clone()) }),
+            None => result,
+        };
         let moves =
             !edits(&service.places, target).is_empty() || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
         let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
@@ -191,7 +198,7 @@ impl Planner<'_> {
         let mut edits = edits(&service.places, &replaced);
         for edit in edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
             // The way back replaces tasks as well, and would be the clash that this edit prevents.
-            edit.kept = self.switches_to_stop_first(service);
+            edit.kept = self.switches_to_stop_first(service) || freed.is_some();
         }
         let (from, to) = (SpecImage::new(service.image()), SpecImage::new(&target.image));
         let mut image = ImageStep {
@@ -206,7 +213,8 @@ impl Planner<'_> {
             image.pace = self.pace(service, target, &image);
         }
         if result.is_some() || image.pace.is_some() {
-            let policy = image.pace.map_or_else(|| service.policy.clone(), |pace| pace.policy(&service.policy));
+            let own = &result.as_ref().unwrap_or(service).policy;
+            let policy = image.pace.map_or_else(|| own.clone(), |pace| pace.policy(own));
             self.projected.insert(service.id.clone(), Service { policy, ..result.unwrap_or_else(|| service.clone()) });
         }
         let subject = self.subject(&service.id).unwrap_or(service);

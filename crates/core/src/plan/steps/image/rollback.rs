@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::other_causes::other_edit;
-use super::rollback_targets::{DeadEnd, Targets};
+use super::rollback_targets::Targets;
 use crate::history::{
-    CandidateSource, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
+    CandidateSource, DockerRollback, RollbackTarget, RunVerdict, claimed_by, describe_edits, evidence, in_force,
     is_known_beside_journal, queries, steps, undoes_rollback,
 };
-use crate::image::ImageRef;
 use crate::image::registry::FactQuery;
+use crate::image::{ImageRef, same};
 use crate::pins;
 use crate::pins::{PinDoc, PinScope, means};
 use crate::plan::check::image_check_input::ImageCheckReason;
@@ -55,6 +56,9 @@ impl Planner<'_> {
             // What others deployed and a console saw running is a proof like any other.
             self.wants.insert(FactQuery::ExternalDeploys(self.group.clone()));
         }
+        if to.is_none() && self.end_leftover_holds(scope) {
+            return;
+        }
         // Members that do not stream count as failing.
         self.survey(self.group, |service| scope.names(&service.member, &service.name));
         let mut dead_ends = Vec::new();
@@ -91,7 +95,16 @@ impl Planner<'_> {
         let failing = left.iter().copied().filter(|service| world.state(&service.id).is_trouble());
         self.findings.extend(failing.filter_map(built_again));
         let mut offer = None;
-        if let ([service], []) = (left.as_slice(), ways.as_slice()) {
+        let edited =
+            dead_ends.iter().filter(|end| end.cause == DeadEndCause::ImageStayed).flat_map(|end| &end.services);
+        let offered: Vec<&Service> = match (&left[..], &ways[..]) {
+            ([only], []) => vec![only],
+            _ => {
+                edited.filter_map(|name| world.service_named(name)).filter(|one| !self.is_spared(scope, one)).collect()
+            }
+        };
+        let mut restores = false;
+        for service in offered {
             self.want_history(service);
             let places = service.places.clone();
             let way = RollbackTarget { places, source: CandidateSource::Now, undoes: None, at: None, revision: None };
@@ -99,13 +112,13 @@ impl Planner<'_> {
                 let image_only = self.options.rollback.image_only;
                 let how = if image_only { "`--with all` instead of `--image-only`" } else { "`*` (`--with all`)" };
                 offer = Some(format!("{} changed: {how} takes that back", chosen.parts.describe(false)));
-                let restores = chosen.parts.restore.is_some();
+                restores |= chosen.parts.restore.is_some();
                 let reasons = stays(&chosen.parts).into_iter().collect();
                 self.push_with_parts(service, &chosen.places.clone(), StepAction::Rollback, reasons, Some(chosen));
-                if restores {
-                    return;
-                }
             }
+        }
+        if restores {
+            return;
         }
         let findings = self.dead_end_findings(scope, dead_ends, !ways.is_empty(), offer.as_deref());
         // An error says already that the way back is gone.
@@ -153,7 +166,18 @@ impl Planner<'_> {
         if !keeps_image {
             self.check_image(placed.as_ref().unwrap_or(service), way, &image);
         }
-        self.check_revision(service, way, keeps_image || !unknown);
+        if let Some(rollback) = DockerRollback::of(self.world, self.group, service)
+            && way
+                .revision
+                .as_ref()
+                .map_or_else(|| rollback.image.is_some_and(|out| same(out, &places.image)), |one| one.is_rolled_back)
+        {
+            let message = format!("{}, and this plan brings that back", rollback.describe());
+            let hint = "find the reason first, in the history (`h`) and the logs (`l`)";
+            self.findings.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
+        } else {
+            self.check_revision(service, way, keeps_image || !unknown);
+        }
         reasons.extend(chosen.as_ref().and_then(|chosen| stays(&chosen.parts)));
         if way.source == CandidateSource::OldTask && way.revision.is_some() && !service.names.ports.is_empty() {
             reasons.push("tasks keep no copy of ports: those stay, and a task that had others restarts".to_owned());
@@ -201,7 +225,10 @@ impl Planner<'_> {
         let has_run = way.revision.as_ref().is_some_and(|revision| revision.verdict == RunVerdict::Ran);
         let unknown = past.verdict == RunVerdict::NotKnown && !has_run && !self.has_nothing_to_lose(service, way);
         // In another instance it runs on other data: the checks apply as for a new image.
-        let is_new = way.source == CandidateSource::Registry || unknown || past.in_sibling;
+        let is_unproven = way.source == CandidateSource::Registry || unknown || past.in_sibling;
+        let is_new = is_unproven
+            && !(fact.failed().is_some()
+                && check::rollback_without_registry::has_copy(world, self.group, service, image));
         let by = if is_new { ImageCheckReason::Pin(&in_force) } else { ImageCheckReason::Back };
         let case = self.check_input(service, image, by);
         let mut found = check::beside_signature(&case);

@@ -1,23 +1,22 @@
-//! The services that a rollback is about, and what each of them goes back to.
+//! The services that a rollback without a named target is about, and what each of them goes back to.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::other_causes::COPY_IS_GONE;
 use crate::history::{
-    CandidateSource, RollbackCandidate, RollbackTarget, RunVerdict, TargetSearch, earlier, has_own_trouble,
-    image_way_back, journal_way, queries, revisions, steps, way_back,
+    NewestDeploy, RollbackTarget, RunVerdict, TargetSearch, has_own_trouble, image_way_back, is_mended_by_docker,
+    journal_way, last_resort, revisions, way_back,
 };
-use crate::image::Digest;
 use crate::image::registry::FactQuery;
-use crate::image::tag::constancy;
+use crate::plan::Scope;
+use crate::plan::check::planned_update::one_shot;
 use crate::plan::finding::{Code, Finding, Severity};
 use crate::plan::planner::{Planner, about};
-use crate::plan::{ImageStep, Restore, Scope};
 use crate::swarm::id::ChangeId;
-use crate::swarm::{GroupKind, HealthState, Service, member_of};
+use crate::swarm::{Database, GroupKind, HealthState, Service, member_of};
 use crate::text::name_list::join_names;
-use crate::text::sanitize::clean;
 
 /// The time within which the updates of healthy services count as the last one of their group.
 const TOGETHER: Duration = Duration::from_secs(600);
@@ -29,14 +28,6 @@ const NAMED: usize = 6;
 /// Services with what they go back to.
 pub(super) type Targets = Vec<(Service, RollbackTarget)>;
 
-/// A part of a rollback's scope that has nothing to go back to.
-pub(super) struct DeadEnd {
-    scope: Scope,
-    /// The change that has rolled it back already.
-    rolled_back_by: Option<ChangeId>,
-    services: Vec<String>,
-}
-
 impl Planner<'_> {
     /// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
     pub(super) fn default_targets(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
@@ -45,6 +36,72 @@ impl Planner<'_> {
             let scopes = names.iter().cloned().map(Scope::Service);
             return scopes.flat_map(|scope| self.default_targets(&scope, dead_ends)).collect();
         }
+        let first = dead_ends.len();
+        let mut ways = self.of_failing_or_newest(scope, dead_ends);
+        for (service, way) in std::mem::take(&mut ways) {
+            if self.is_spared(scope, &service) {
+                dead_ends.push(DeadEnd::new(scope, DeadEndCause::OneShot, &[&service]));
+            } else {
+                ways.push((service, way));
+            }
+        }
+        // Beside a good way back, its warning would hold that up.
+        if ways.is_empty() && self.wants.is_empty() && !self.options.rollback.image_only {
+            for mut dead_end in dead_ends.split_off(first) {
+                let before = ways.len();
+                if dead_end.cause == DeadEndCause::NoneKnown {
+                    for name in std::mem::take(&mut dead_end.services) {
+                        match self.last_resort(scope, &name) {
+                            Some(way) => ways.push(way),
+                            None => dead_end.services.push(name),
+                        }
+                    }
+                }
+                if ways.len() == before || !dead_end.services.is_empty() {
+                    dead_ends.push(dead_end);
+                }
+            }
+        }
+        ways
+    }
+
+    fn is_whole_stack(&self, scope: &Scope) -> bool {
+        *scope == Scope::Group && self.group.kind == GroupKind::Stack
+    }
+
+    /// Returns whether a service is a one-shot that nobody asked for by its name.
+    pub(super) fn is_spared(&mut self, scope: &Scope, service: &Service) -> bool {
+        if !self.is_whole_stack(scope) {
+            return false;
+        }
+        if one_shot::may_end(service) {
+            self.want_history(service);
+        }
+        one_shot::runs_once(service, self.world.tasks(&service.id))
+    }
+
+    fn last_resort(&mut self, scope: &Scope, name: &str) -> Option<(Service, RollbackTarget)> {
+        let service = self.world.service_named(name)?;
+        let way = last_resort(self.world, self.group, service)?;
+        if self.is_spared(scope, service) || is_mended_by_docker(self.world, self.group, service) {
+            return None;
+        }
+        let previous = way.revision.as_deref()?;
+        let has_lost_parts = previous.verdict == RunVerdict::FailedHere
+            && !previous.is_rolled_back
+            && service.previous_template.is_some();
+        let hint = if has_lost_parts {
+            COPY_IS_GONE
+        } else {
+            "find the cause first: `l` shows the logs, and `B` (`pinnace history SERVICE`) what it had"
+        };
+        let message =
+            "no earlier revision is known to work; this plan tries the previous spec, as Docker's rollback would";
+        self.findings.push(about(service, Severity::Warning, Code::NoWayBack, message).hint(hint));
+        Some((service.clone(), way))
+    }
+
+    fn of_failing_or_newest(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
         let world = self.world;
         let services = self.in_scope(scope);
         let is_alone = services.len() == 1;
@@ -55,14 +112,21 @@ impl Planner<'_> {
             // A member that does not come up counts as being updated for a while.
             let is_broken = world.state(&service.id) == HealthState::Updating
                 && world.membership(service).is_some_and(|member| member.trouble.is_some());
-            is_broken || has_own_trouble(world, service)
+            // A rollout whose first task has crashed is still only `updating`.
+            let has_crashed = world
+                .health(&service.id)
+                .is_some_and(|health| health.state == HealthState::Updating && health.crashes.is_some());
+            is_broken || has_own_trouble(world, service) || (has_crashed && service.rollback().is_none())
         };
-        let (mut ways, mut without) = (Targets::new(), Vec::new());
+        let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
         for service in services.iter().filter(fails) {
             match self.search(service) {
                 TargetSearch::Found(way) => ways.push((service.clone(), *way)),
                 TargetSearch::Needs(wants) => self.wants.extend(wants),
-                TargetSearch::AlreadyRolledBack(_) | TargetSearch::NoneKnown => without.push(service.name.clone()),
+                TargetSearch::AlreadyRolledBack(change) => {
+                    rolled_back.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change), &[service]))
+                }
+                TargetSearch::NoneKnown => without.push(service),
             }
         }
         let restores = ways.iter().any(|(_, way)| way.revision.is_some());
@@ -73,45 +137,109 @@ impl Planner<'_> {
             services.iter().any(|one| fails(&one))
         };
         if !is_decided {
-            return self.immediately_before(scope, dead_ends);
+            if self.is_whole_stack(scope) && !services.iter().any(|one| has_own_trouble(world, one)) {
+                return self.before_newest_deploy(dead_ends);
+            }
+            return self.immediately_before(scope, services, dead_ends);
         }
-        if !without.is_empty() && self.wants.is_empty() {
-            dead_ends.push(DeadEnd { scope: scope.clone(), rolled_back_by: None, services: without });
+        if self.wants.is_empty() {
+            dead_ends.append(&mut rolled_back);
+            dead_ends.extend((!without.is_empty()).then(|| DeadEnd::new(scope, DeadEndCause::NoneKnown, &without)));
         }
-        let (peers, others): (Vec<_>, Vec<_>) =
-            services.iter().filter(|service| !fails(service)).partition(|one| self.shares_build(one, &ways));
-        for peer in peers {
-            let way = if let TargetSearch::Found(way) = self.search(peer) {
-                Some(*way)
-            } else {
-                self.same_deploy(peer, &ways)
-            };
-            ways.extend(way.map(|way| (peer.clone(), way)));
+        let mut healthy = Vec::new();
+        for service in services.iter().filter(|service| !fails(service)) {
+            match self.with_its_database(service, &ways) {
+                Some(way) => ways.push((service.clone(), way)),
+                None => healthy.push(service),
+            }
         }
-        let others: Targets = others
-            .into_iter()
-            .filter_map(|service| Some((service.clone(), self.same_deploy(service, &ways)?)))
-            .collect();
+        self.add_same_deploy(&healthy, &mut ways);
+        ways
+    }
+
+    /// Names the services that changed together with those that go back, and adds them if the operator wants that.
+    fn add_same_deploy(&mut self, healthy: &[&Service], ways: &mut Targets) {
+        let others: Targets =
+            healthy.iter().filter_map(|service| Some(((*service).clone(), self.same_deploy(service, ways)?))).collect();
+        if others.is_empty() {
+            return;
+        }
+        let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
+        let changed = format!("likely the same deploy also changed {}", join_names(&names, NAMED));
         if self.options.rollback.whole_deploy {
+            let message = format!("{changed}; what goes back only for that does not count as failed");
+            let finding = Finding::new(Severity::Info, Code::SameDeploy, self.group.to_string(), message);
+            self.findings.push(finding.on(others.iter().map(|(service, _)| service.name.clone())));
             ways.extend(others);
-        } else if !others.is_empty() {
-            let names: Vec<String> = others.iter().map(|(service, _)| member_of(service)).collect();
-            let names = join_names(&names, NAMED);
-            let message = format!("likely the same deploy also changed {names}; this plan leaves what runs alone");
+        } else {
+            let message = format!("{changed}; this plan leaves what runs alone");
             self.raise(Severity::Info, Code::SameDeploy, message, "`A` (`--whole-deploy`) rolls all of it back");
+        }
+    }
+
+    /// Returns the targets that undo the newest deploy of a stack, and nothing older.
+    fn before_newest_deploy(&mut self, dead_ends: &mut Vec<DeadEnd>) -> Targets {
+        let (world, scope) = (self.world, &Scope::Group);
+        let deploy = match NewestDeploy::of(world, self.group) {
+            Ok(deploy) => deploy,
+            Err(wants) => {
+                self.wants.extend(wants);
+                return Targets::new();
+            }
+        };
+        if deploy.updated.is_empty() {
+            dead_ends.push(if !deploy.taken_back.is_empty() {
+                DeadEnd::new(scope, DeadEndCause::TakenBack(deploy.change.cloned()), &deploy.taken_back)
+            } else if world.members(self.group).all(|service| service.previous.is_none()) {
+                DeadEnd::new(scope, DeadEndCause::NoneKnown, &deploy.edited)
+            } else {
+                DeadEnd::new(scope, DeadEndCause::ImageStayed, &deploy.edited)
+            });
+            return Targets::new();
+        }
+        let mut ways = self.immediately_before(scope, deploy.updated.iter().copied().cloned().collect(), dead_ends);
+        if deploy.change.is_none() {
+            let others: Vec<&Service> =
+                world.members(self.group).filter(|one| ways.iter().all(|(going, _)| going.id != one.id)).collect();
+            self.add_same_deploy(&others, &mut ways);
         }
         ways
     }
 
-    /// Returns whether a member of a Patroni cluster has the image that another one is rolled back from. As the primary, it
-    /// does not show that it cannot stream.
-    fn shares_build(&self, service: &Service, failing: &Targets) -> bool {
-        let Some((cluster, _)) = self.world.survey(self.group).and_then(|survey| survey.find(&service.id)) else {
-            return false;
-        };
-        failing.iter().any(|(other, way)| {
-            other.image() == service.image() && way.places.image != other.image() && cluster.member(&other.id).is_some()
-        })
+    /// Returns the target of a member of a database that has an image or an edit which another member is rolled back from. As the
+    /// primary, it does not show that it cannot stream.
+    fn with_its_database(&mut self, service: &Service, failing: &Targets) -> Option<RollbackTarget> {
+        let Self { world, group, .. } = *self;
+        let cluster = world.survey(group).and_then(|survey| survey.find(&service.id)).map(|(cluster, _)| cluster);
+        for (other, way) in failing {
+            let is_peer = match (cluster, Database::of(service).zip(Database::of(other))) {
+                (Some(cluster), _) => cluster.member(&other.id).is_some(),
+                (None, Some((own, its))) => own.is_peer_of(&its) && own.is_labelled() && its.is_labelled(),
+                (None, None) => false,
+            };
+            if !is_peer {
+                continue;
+            }
+            self.want_history(service);
+            let (own, its) = (revisions(world, group, service), revisions(world, group, other));
+            if let ([present, before, ..], Some(bad), Some(good)) = (&own[..], its.first(), &way.revision) {
+                let undone = bad.differences(good);
+                if present
+                    .differences(before)
+                    .iter()
+                    .any(|edit| undone.iter().any(|one| one.key == edit.key && one.from == edit.from))
+                {
+                    return Some(before.into());
+                }
+            }
+            if other.image() == service.image() && way.places.image != other.image() {
+                return match self.search(service) {
+                    TargetSearch::Found(way) => Some(*way),
+                    _ => self.same_deploy(service, failing),
+                };
+            }
+        }
+        None
     }
 
     fn search(&self, service: &Service) -> TargetSearch {
@@ -154,51 +282,12 @@ impl Planner<'_> {
         all.get(1).filter(|previous| is_changed && previous.verdict != RunVerdict::FailedHere).map(RollbackTarget::from)
     }
 
-    /// Returns the target for a revision that the operator named by its id.
-    pub(super) fn named_revision(&mut self, scope: &Scope, id: &str) -> Targets {
-        let mut ways = Targets::new();
-        let mut is_present = false;
-        for service in self.in_scope(scope) {
-            self.wants.extend(self.unread(&service));
-            let all = revisions(self.world, self.group, &service);
-            match all.iter().position(|revision| revision.id() == id) {
-                Some(0) => is_present = true,
-                Some(at) => ways.push((service, RollbackTarget::from(&all[at]))),
-                None => {}
-            }
-        }
-        if ways.is_empty() && is_present {
-            let message = "nothing to do: that is the present revision";
-            self.findings.push(Finding::new(Severity::Info, Code::NothingToDo, clean(id), message));
-        } else if ways.is_empty() && self.wants.is_empty() {
-            let finding =
-                Finding::new(Severity::Error, Code::NoWayBack, clean(id), "the engine has no copy of this revision");
-            self.findings.push(
-                finding.hint("`pinnace history SERVICE` lists what is left; `--to IMAGE` restores an image alone"),
-            );
-        }
-        ways
-    }
-
-    /// Returns the revision that a change replaced in a service; adds an error if its copy is gone.
-    fn replaced_revision(&mut self, service: &Service, step: &ImageStep, restore: &Restore) -> Option<RollbackTarget> {
-        self.wants.extend(self.unread(service));
-        let all = revisions(self.world, self.group, service);
-        let at = all.iter().position(|revision| revision.is(&step.from.image, &restore.from.copy));
-        if at.is_none() && self.wants.is_empty() {
-            let message = "the engine's copy of the revision before that change is gone";
-            let finding = about(service, Severity::Error, Code::NoWayBack, message);
-            self.findings.push(finding.hint("deploy it again; `--to IMAGE` restores its image alone"));
-        }
-        at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
-    }
-
     /// Returns the targets that ran immediately before what runs now.
     ///
     /// Of several services, only those that were changed together are rolled back: those of the newest
     /// change that is still in effect, else those in trouble, else those of the newest update.
-    fn immediately_before(&mut self, scope: &Scope, dead_ends: &mut Vec<DeadEnd>) -> Targets {
-        let services = self.in_scope(scope);
+    fn immediately_before(&mut self, scope: &Scope, services: Vec<Service>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
+        let names = services.iter().map(|service| service.name.clone()).collect();
         let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
         let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
         let mut others: Vec<Service> = Vec::new();
@@ -240,8 +329,11 @@ impl Planner<'_> {
             found.retain(|(_, way)| way.at.is_none_or(|at| last.since(at) < TOGETHER));
         }
         if found.is_empty() && self.wants.is_empty() {
-            let rolled_back_by = stands.into_values().next_back();
-            dead_ends.push(DeadEnd { scope: scope.clone(), rolled_back_by, services: no_way });
+            let (cause, services) = match stands.into_values().next_back() {
+                Some(change) => (DeadEndCause::RolledBackBy(change), names),
+                None => (DeadEndCause::NoneKnown, no_way),
+            };
+            dead_ends.push(DeadEnd { scope: scope.clone(), cause, services });
         }
         found
     }
@@ -252,155 +344,5 @@ impl Planner<'_> {
 
     fn in_trouble(&self, service: &Service) -> bool {
         self.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
-    }
-
-    /// Says why services have no way back. `others_go` is set if others have one; `offer` is what could be undone instead.
-    pub(super) fn dead_end_findings(
-        &self,
-        scope: &Scope,
-        dead_ends: Vec<DeadEnd>,
-        others_go: bool,
-        offer: Option<&str>,
-    ) -> Vec<Finding> {
-        let mut findings = Vec::new();
-        // Services that were chosen one by one share a finding.
-        let is_choice = matches!(scope, Scope::Services(_));
-        let mut chosen = Vec::new();
-        let mut chosen_hint = None;
-        let outcome = if others_go { "left out" } else { "nothing to do" };
-        let none_known = |names: &[String]| match names {
-            [] => "nothing to do: no such service".to_owned(),
-            _ => format!("{outcome}: no earlier image is known to have run well in {}", names.join(", ")),
-        };
-        for DeadEnd { scope, rolled_back_by, services } in dead_ends {
-            let subject = match scope {
-                Scope::Member(name) | Scope::Service(name) => name,
-                Scope::Group | Scope::Services(_) => self.group.to_string(),
-            };
-            if let Some(change) = rolled_back_by {
-                let message =
-                    format!("nothing to do: the newest change, {change}, already rolled back and is in force");
-                let hint = offer.unwrap_or(
-                    "choose another target with `--to CHANGE` or `--to IMAGE`; `pinnace history SERVICE` lists them",
-                );
-                findings.push(Finding::new(Severity::Info, Code::NothingToDo, subject, message).hint(hint));
-                continue;
-            }
-            let parts_are_lost = services.iter().filter_map(|name| self.failed_revisions_differ(name)).max();
-            let choose = "`pinnace history SERVICE` (`B`) lists what it had: choose with `--to IMAGE`, or pin the image it should run";
-            let hint = match (offer, parts_are_lost) {
-                (Some(offer), _) => offer.to_owned(),
-                // Images are in the journal, and other parts are not.
-                (None, Some(true)) => COPY_IS_GONE.to_owned(),
-                (None, Some(false)) => {
-                    format!("{choose}; if more than the image changed, the copy of what worked is gone")
-                }
-                (None, None) => choose.to_owned(),
-            };
-            if is_choice && self.world.service_named(&subject).is_some() {
-                chosen.push(subject);
-                chosen_hint.get_or_insert(hint);
-            } else if parts_are_lost == Some(true) {
-                let severity = if others_go { Severity::Info } else { Severity::Error };
-                let message =
-                    format!("{outcome}: every revision of {} that the engine still has failed", services.join(", "));
-                findings.push(Finding::new(severity, Code::NoWayBack, subject, message).hint(hint));
-            } else {
-                findings.push(Finding::new(Severity::Info, Code::NoWayBack, subject, none_known(&services)).hint(hint));
-            }
-        }
-        if let Some(hint) = chosen_hint {
-            let finding = Finding::new(Severity::Info, Code::NoWayBack, self.group.to_string(), none_known(&chosen));
-            findings.push(finding.hint(hint));
-        }
-        findings
-    }
-
-    /// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
-    fn failed_revisions_differ(&self, name: &str) -> Option<bool> {
-        let service = self.world.service_named(name)?;
-        let all = revisions(self.world, self.group, service);
-        if service.previous.is_none() || all.iter().any(|revision| revision.verdict != RunVerdict::FailedHere) {
-            return None;
-        }
-        let present = all.first()?;
-        Some(all.iter().any(|revision| present.has_other_parts(revision)))
-    }
-
-    /// Returns the targets that restore the state before a chosen change.
-    pub(super) fn before_change(&mut self, scope: &Scope, change: &ChangeId) -> Targets {
-        let history = self.world.history(self.group);
-        let Some(entry) = history.find(change) else {
-            let message = format!("{} has no change with this id", self.group);
-            let finding = Finding::new(Severity::Error, Code::NoWayBack, change.to_string(), message);
-            self.findings.push(finding.hint("run `pinnace history` to list the changes"));
-            return Vec::new();
-        };
-        let mut ways = Vec::new();
-        for service in self.in_scope(scope) {
-            let (steps, wants) = steps(self.world, self.group, &service);
-            self.wants.extend(wants);
-            let step = steps.into_iter().find(|step| step.entry.slot.change == entry.slot.change);
-            let planned = entry.record.as_ref().and_then(|record| record.plan.image_update(&service.id));
-            if let Some((planned, restore)) = planned.and_then(|placed| Some((placed.image, placed.image.restore()?)))
-                && !self.options.rollback.image_only
-            {
-                let way = self.replaced_revision(&service, planned, restore);
-                ways.extend(
-                    way.map(|way| (service, RollbackTarget { undoes: Some(entry.slot.change.clone()), ..way })),
-                );
-            } else if let Some(step) = step.filter(|step| step.before.image != service.image()) {
-                let (at, change) = (step.at(), entry.slot.change.clone());
-                let source = CandidateSource::Change(change.clone());
-                ways.push((
-                    service,
-                    RollbackTarget { places: step.before, source, undoes: Some(change), at, revision: None },
-                ));
-            }
-        }
-        ways
-    }
-
-    /// Returns the targets for a named image: one of a service's history, or a tag of its repository.
-    pub(super) fn chosen(&mut self, scope: &Scope, text: &str) -> Targets {
-        let mut ways = Vec::new();
-        for service in self.in_scope(scope) {
-            let all = earlier(self.world, self.group, &service, self.facts, self.now);
-            let found = all.into_iter().find(|one| one.is_meant(text));
-            self.wants.extend(self.unread(&service));
-            match found {
-                Some(one) if one.is_now => {}
-                Some(RollbackCandidate { places, source, last: at, .. }) => {
-                    ways.push((service, RollbackTarget { places, source, undoes: None, at, revision: None }));
-                }
-                None => self.wants.extend(self.tags_to_read(&service, text)),
-            }
-        }
-        if ways.is_empty() && self.wants.is_empty() && !self.refuses_as_ambiguous(text) {
-            let message = "no service that has another image now is known to have run it, and no change has this id";
-            let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
-            self.findings.push(finding.hint("run `pinnace history SERVICE` to list its images"));
-        }
-        ways
-    }
-
-    /// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
-    pub(crate) fn refuses_as_ambiguous(&mut self, text: &str) -> bool {
-        let Err(several) = crate::journal::find_change([self.world.history(self.group)], text) else { return false };
-        let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
-        self.findings.push(finding.hint("name one by its whole id"));
-        true
-    }
-
-    /// Returns the look-ups of tag lists that may contain an image that is not known yet; empty if the text
-    /// is a digest or a floating tag.
-    fn tags_to_read(&self, service: &Service, text: &str) -> BTreeSet<FactQuery> {
-        let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
-        if Digest::parse(text).is_some() || text.starts_with('@') || constancy(tag).floats() {
-            return BTreeSet::new();
-        }
-        let mut wants = queries(self.world, self.group, service, self.facts);
-        wants.retain(|want| matches!(want, FactQuery::Tags(_)));
-        wants
     }
 }

@@ -128,6 +128,11 @@ async fn record<K: SpecEditor>(
         WatchEnd::Interrupted => return Ok(None),
         WatchEnd::Lost(lost) => return Err(lost),
         WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
+        // The old spec is back, and no better than it was.
+        WatchEnd::Failed(problem) if !is_forward && run.record.plan.was_failing(turn.step) => {
+            run.note(turn.at, format!("it fails as it did before the change: {}", problem.why));
+            (StepState::RolledBack, None)
+        }
         WatchEnd::Failed(problem) => (StepState::Failed, Some(problem)),
         WatchEnd::Superseded(problem) => (StepState::Superseded, Some(problem)),
         WatchEnd::RolledBackByEngine(problem) => {

@@ -1,39 +1,30 @@
-//! Evidence of a service's past: which images ran in it, which failed, and which one ran well last.
-//!
-//! A task that ended as `shutdown` proves little: one that was only `ready` and one that ran for days and ended with
-//! exit code 0 look the same in the API (observed on Docker Engine 28.5.2). So an image *ran* only if a journal or a
-//! console says so, or if a task lived longer than it could have without running.
+//! What worked: the one judge of a service's images and revisions. Each source adds its clues, and [`Clues::weigh`] decides.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod journal;
+mod provenance;
+mod rolled_back;
+mod tasks;
+
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::image::registry::FactQuery;
-use crate::image::{is_named, same};
-use crate::journal::{ChangeEntry, ChangeState, StepState};
-use crate::plan::finding::Code;
-use crate::plan::{ImageRecord, PlacedImageStep, Step};
+pub(crate) use provenance::{claimed_by, is_known_beside_journal};
+pub use rolled_back::{Reversal, RolledBack};
+pub(crate) use tasks::{did_run, run_time};
+
+use super::revision::{Revision, RunVerdict};
+use super::service_steps::CandidateSource;
+use crate::image::same;
+use crate::journal::StepState;
+use crate::plan::PlacedImageStep;
 use crate::swarm::world::World;
-use crate::swarm::{GroupKey, GroupKind, HealthState, LONG_RUN, RestartCondition, SETTLED, Service, Task, TaskState};
-use crate::text::sanitize::clean;
+use crate::swarm::{GroupKey, GroupKind, HealthState, SETTLED, Service, Task, TaskState};
 use crate::time::{Time, age};
 
-/// The lifetime from which a task that failed counts as one that ran.
-const HOUR: Duration = Duration::from_secs(3600);
-
-/// What is known about the runs of an image in a service.
+/// The evidence about an image or a revision in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RunVerdict {
-    /// The image is proven to have run.
-    Ran,
-    /// A task or a change failed with the image, and no long run outweighs it.
-    FailedHere,
-    /// Nothing proves that the image ran or failed.
-    NotKnown,
-}
-
-/// The evidence about one image in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ImageEvidence {
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct Evidence {
     pub verdict: RunVerdict,
     /// The longest proven run; `None` without one, or if its length is not known.
     pub longest: Option<Duration>,
@@ -43,12 +34,19 @@ pub struct ImageEvidence {
     pub in_sibling: bool,
     /// Set if a node could not get the image after its last run. It may be gone, or its registry may not have answered.
     pub was_missing: bool,
+    /// Set if a task outlived the failures, although its life may have been a wait. In an outage that is enough to go by.
+    pub likely_ran: bool,
 }
 
-impl ImageEvidence {
+impl Evidence {
     /// Returns whether the image is proven to have run, did not fail afterwards, and was not missing on a node.
     pub fn is_good(&self) -> bool {
         self.verdict == RunVerdict::Ran && !self.failed_last && !self.was_missing
+    }
+
+    /// Returns whether a task is known to have lasted, and none failed afterwards. A change may be done after a second.
+    pub(crate) fn ran_healthy(&self) -> bool {
+        self.is_good() && self.longest.is_some()
     }
 
     /// Returns whether the image failed: always, or after its last proven run.
@@ -77,126 +75,100 @@ struct ProvenRun {
     conclusive: bool,
 }
 
-/// Returns the run time of a task that is proven to have run; `None` without proof. `service` is the service it
-/// belongs to.
-pub(crate) fn run_time(task: &Task, service: &Service, now: Time) -> Option<Duration> {
-    let since = task.since?;
-    if task.state == TaskState::Running {
-        return Some(now.since(since)).filter(|time| *time >= SETTLED);
+impl ProvenRun {
+    /// Between two observations something else may have run: they prove that it ran, and not for how long.
+    fn seen(at: Option<Time>) -> Self {
+        Self { length: None, until: at, conclusive: false }
     }
-    // Without a container the task never ran.
-    let created = task.created.filter(|_| task.exit_code.is_some())?;
-    let life = since.since(created);
-    // A task can wait this long beside the task that it replaces, or while its health is not yet checked.
-    let idle = service.restart_delay + service.stop_grace + service.health_start.unwrap_or_default();
-    let proves = match task.state {
-        TaskState::Complete if may_complete(service) && service.server_sign(task, &[]).is_none() => true,
-        // A task that was stopped before it ran has an error.
-        TaskState::Complete | TaskState::Shutdown => task.error.is_empty() && life >= LONG_RUN + idle,
-        // The error of a container that ran and ended by itself; other errors come from containers that never started
-        // or never became healthy. Its life may be a long wait or pull before a short run.
-        TaskState::Failed => life >= HOUR + idle && task.exited_with_error() && !task.was_unhealthy(),
-        _ => false,
-    };
-    proves.then_some(life)
 }
 
-/// Returns whether a task runs, however short, or is proven to have run.
-pub(crate) fn did_run(task: &Task, service: &Service, now: Time) -> bool {
-    task.state == TaskState::Running || run_time(task, service, now).is_some()
-}
-
-/// Returns whether a task that ends with exit code 0 did what it was meant to do.
-fn may_complete(service: &Service) -> bool {
-    service.mode.is_job() || service.restart != RestartCondition::Any
-}
-
-/// Returns the evidence about an image, by text or digest, in a service.
-pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str) -> ImageEvidence {
-    let now = world.heard.unwrap_or_default();
-    let tasks = || world.tasks(&service.id).iter().filter(|task| same(image, &task.image));
-    let mut runs: Vec<ProvenRun> = Vec::new();
-    let mut failures = world.image_failures(&service.id, world.tasks(&service.id), now);
-    failures.retain(|task| same(image, &task.image));
-    let warned = change_despite_edit(world, group, service, image);
-    let is_since = |task: &&&Task| warned.is_some_and(|change| task.created >= change.slot.created);
-    if let Some(template) = failures.iter().filter(is_since).min_by_key(|task| task.created).map(|task| &task.rest) {
-        // They have the template that the change was warned of.
-        failures.retain(|task| task.rest != *template);
-    }
-    let mut failed: Vec<Option<Time>> = failures.iter().map(|task| task.since.or(task.created)).collect();
-    let mut missing: Vec<Option<Time>> =
-        tasks().filter(|task| task.lacked_its_image()).map(|task| task.since).collect();
-    // The engine forgets failed tasks, five a slot. Those of a warned change may have been remembered before its record was read.
-    let remembered = world.memory().last_failure(&service.id, image);
-    failed.extend(remembered.filter(|_| warned.is_none()).map(Some));
-    let is_current = same(image, service.image());
-    for task in tasks() {
-        let Some(length) = run_time(task, service, now) else { continue };
-        let well_now = is_current && task.state == TaskState::Running && is_well(world, service);
-        let conclusive = length >= LONG_RUN || well_now || (task.state == TaskState::Complete && may_complete(service));
-        let until = if task.state == TaskState::Running { Some(now) } else { task.since };
-        runs.push(ProvenRun { length: Some(length), until, conclusive });
-    }
-    if is_current && is_well(world, service) && world.tasks(&service.id).is_empty() && has_tasks(world, service) {
-        // Tasks of healthy services are not read; the engine's counts say that all of them run.
-        let since = world.health(&service.id).and_then(|health| health.since).or(service.updated);
-        let length = since.map(|since| now.since(since)).filter(|time| *time >= SETTLED);
-        runs.extend(length.map(|_| ProvenRun { length: None, until: Some(now), conclusive: true }));
-    }
-    if let Some((length, last)) = world.memory().longest_run(&service.id, image) {
-        runs.push(ProvenRun { length: Some(length), until: Some(last), conclusive: length >= LONG_RUN });
-    }
-    // Between two observations of an image another one may have run: they prove that it ran, and not for how long.
-    let mut seen = world
-        .history(group)
-        .sightings()
-        .filter(|seen| seen.service_id == service.id && same(image, &seen.places.image));
-    runs.extend(seen.next().map(|last| ProvenRun { length: None, until: last.at, conclusive: false }));
-    match journal_says(world, group, service, image) {
-        Some((JournalVerdict::Ran, at)) => runs.push(ProvenRun { length: None, until: at, conclusive: false }),
-        Some((JournalVerdict::Failed, at)) => failed.push(at),
-        Some((JournalVerdict::Lacked, at)) => missing.push(at),
-        None => {}
-    }
-    if replaced(world, group, service, image).any(|(fared, _)| fared.ran) {
-        runs.push(ProvenRun { length: None, until: None, conclusive: false });
-    }
-    // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
-    failed.extend(replaced(world, group, service, image).filter(|(fared, _)| fared.failed).map(|(_, at)| at));
-    if !missing.is_empty() && runs.is_empty() {
-        // Nodes that could not get an image say nothing against one that ran.
-        failed.push(None);
-    }
-    let is_proven = runs.iter().any(|run| run.conclusive);
-    let in_sibling = runs.is_empty() && failed.is_empty() && runs_in_sibling(world, group, service, image);
-    let verdict = if !is_proven && !failed.is_empty() {
-        RunVerdict::FailedHere
-    } else if runs.is_empty() && !in_sibling {
-        RunVerdict::NotKnown
-    } else {
-        RunVerdict::Ran
-    };
-    let longest = if verdict == RunVerdict::Ran { runs.iter().filter_map(|run| run.length).max() } else { None };
-    let ended = runs.iter().filter(|run| run.conclusive).filter_map(|run| run.until).max();
-    let failed_last = is_proven && failed.iter().flatten().max() > ended.as_ref();
-    let was_missing = missing.iter().max() > runs.iter().map(|run| &run.until).max();
-    ImageEvidence { verdict, longest, failed_last, in_sibling, was_missing }
-}
-
-/// Returns the newest change to an image, if it was applied despite a warning about another edit and did not succeed.
-fn change_despite_edit<'a>(
+struct Clues<'a> {
     world: &'a World,
+    group: &'a GroupKey,
+    service: &'a Service,
+    image: &'a str,
+    runs: Vec<ProvenRun>,
+    likely_ran: bool,
+    failures: Vec<Option<Time>>,
+    /// When nodes could not get the image.
+    missing: Vec<Option<Time>>,
+}
+
+impl<'a> Clues<'a> {
+    fn new(world: &'a World, group: &'a GroupKey, service: &'a Service, image: &'a str) -> Self {
+        Self {
+            world,
+            group,
+            service,
+            image,
+            runs: Vec::new(),
+            likely_ran: false,
+            failures: Vec::new(),
+            missing: Vec::new(),
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        self.runs.is_empty() && self.failures.is_empty() && self.missing.is_empty()
+    }
+
+    /// What fails after a long run may fail because something else is wrong. What fails without one has failed by itself.
+    fn weigh(&self) -> Evidence {
+        let Self { runs, failures, missing, .. } = self;
+        let is_proven = runs.iter().any(|run| run.conclusive);
+        // Nodes that could not get an image say nothing against one that ran.
+        let verdict = if self.is_empty() {
+            RunVerdict::NotKnown
+        } else if runs.is_empty() || !(is_proven || failures.is_empty()) {
+            RunVerdict::FailedHere
+        } else {
+            RunVerdict::Ran
+        };
+        let ended = runs.iter().filter(|run| run.conclusive).filter_map(|run| run.until).max();
+        Evidence {
+            verdict,
+            longest: if verdict == RunVerdict::Ran { runs.iter().filter_map(|run| run.length).max() } else { None },
+            failed_last: is_proven && failures.iter().flatten().max() > ended.as_ref(),
+            in_sibling: false,
+            was_missing: missing.iter().max() > runs.iter().map(|run| &run.until).max(),
+            likely_ran: self.likely_ran,
+        }
+    }
+}
+
+/// Returns the evidence about an image, by text or digest, with whatever templates it had.
+pub fn evidence(world: &World, group: &GroupKey, service: &Service, image: &str) -> Evidence {
+    let mut clues = Clues::new(world, group, service, image);
+    clues.add_tasks_of_image();
+    clues.add_journal_of_image();
+    if clues.is_empty() && runs_in_sibling(world, group, service, image) {
+        return Evidence { verdict: RunVerdict::Ran, in_sibling: true, ..clues.weigh() };
+    }
+    clues.weigh()
+}
+
+/// Returns the evidence about a revision with these tasks. Older clues count only where the newer ones say nothing.
+pub(super) fn of_revision(
+    world: &World,
     group: &GroupKey,
     service: &Service,
-    image: &str,
-) -> Option<&'a ChangeEntry> {
-    world.history(group).newest_first().find_map(|entry| {
-        let plan = &entry.record.as_ref()?.plan;
-        let placed = plan.image_step(&service.id).filter(|placed| same(image, &placed.image.to.image))?;
-        let has_failed = entry.step_state(placed.at) != StepState::Done;
-        Some((has_failed && plan.finds(Code::OtherEdit, &service.name)).then_some(entry))
-    })?
+    revision: &Revision,
+    tasks: &[&Task],
+) -> Evidence {
+    let image = &revision.places.image;
+    let mut clues = Clues::new(world, group, service, image);
+    clues.add_tasks_of_revision(tasks);
+    if clues.is_empty() && revision.source != CandidateSource::Now {
+        match world.memory().was_well(&service.id, &revision.text, image) {
+            Some(true) => clues.runs.push(ProvenRun::seen(None)),
+            Some(false) => clues.failures.push(None),
+            None => clues.add_journal_of_revision(revision),
+        }
+        if clues.is_empty() && !same(image, service.image()) && failed_here(world, group, service, image) {
+            clues.failures.push(None);
+        }
+    }
+    clues.weigh()
 }
 
 /// Returns whether another instance of the same database runs the image well: all of them run the same program on copies
@@ -216,89 +188,8 @@ fn has_tasks(world: &World, service: &Service) -> bool {
     world.health(&service.id).is_some_and(|health| health.running > 0 || health.state == HealthState::Finished)
 }
 
-/// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
-fn replaced<'a>(
-    world: &'a World,
-    group: &GroupKey,
-    service: &'a Service,
-    text: &'a str,
-) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
-    let steps = world.history(group).newest_first().flat_map(|entry| {
-        let began = entry.slot.labels.at.or(entry.slot.created);
-        let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
-        steps.filter_map(Step::service).map(move |step| (step, began))
-    });
-    steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
-}
-
 fn is_well(world: &World, service: &Service) -> bool {
     matches!(world.health(&service.id).map(|health| health.state), Some(HealthState::Ok | HealthState::Finished))
-}
-
-/// The outcome of a change to an image in a service.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum JournalVerdict {
-    Ran,
-    Failed,
-    /// The nodes could not get the image.
-    Lacked,
-}
-
-/// Returns the outcome of the newest change to this image that tells something about it in a service, and when it began;
-/// `None` if no change does.
-fn journal_says(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    text: &str,
-) -> Option<(JournalVerdict, Option<Time>)> {
-    let mut lacked = None;
-    for entry in world.history(group).newest_first() {
-        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
-        let units = &plan.steps;
-        // Another number of replicas says nothing about the image: a new task may fail for lack of room.
-        let placed = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image));
-        let Some(PlacedImageStep { at, .. }) = placed else { continue };
-
-        let began = entry.slot.labels.at.or(entry.slot.created);
-        // A change of a service without tasks is done at once, and proves nothing.
-        let tasks = units.get(at).map_or(0, |step| step.effect.restarts + step.effect.stays);
-        // The last step that was touched is the one that failed: those before it may have gone back only because of it.
-        let is_last = (at + 1..units.len()).all(|later| entry.step_state(later) == StepState::Untouched);
-        // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
-        let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
-            StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
-            state => matches!(state, StepState::Untouched | StepState::RolledBack),
-        };
-        let change = match entry.slot.labels.state {
-            ChangeState::Partial if units.iter().enumerate().all(is_kept) => ChangeState::Failed,
-            state => state,
-        };
-        match (entry.step_state(at), change) {
-            (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
-            _ if plan.finds(Code::OtherEdit, &service.name) => {}
-            // Of a change that the operator took back or left in part, a step can have failed on its way back.
-            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_last => {
-                if !lacked_since(world, service, text, began) {
-                    return Some((JournalVerdict::Failed, began));
-                }
-                lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
-            }
-            _ => {}
-        }
-    }
-    lacked
-}
-
-/// Returns whether all tasks with an image that were created since then, at least one, ended because their node could not get
-/// it.
-fn lacked_since(world: &World, service: &Service, image: &str, since: Option<Time>) -> bool {
-    let mut tasks = world
-        .tasks(&service.id)
-        .iter()
-        .filter(|task| same(image, &task.image) && task.created >= since && !task.was_interrupted())
-        .peekable();
-    tasks.peek().is_some() && tasks.all(Task::lacked_its_image)
 }
 
 /// Returns whether an image is proven to have run in this very service.
@@ -350,65 +241,10 @@ pub(crate) fn last_healthy(world: &World, group: &GroupKey, service: &Service) -
     newest(true).or_else(of_journal).or_else(spec).or_else(previous).or_else(|| newest(false))
 }
 
-// The provenance of what is known of an image: whether the engine or this machine knows that a service had it, or only the
-// journal says so. Whoever may create configs in the swarm can write that.
-
-/// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
-/// another instance of the same database, this console, or the local log of this machine.
-///
-/// # Errors
-/// The queries that must be answered first.
-pub(crate) fn is_known_beside_journal(
-    world: &World,
-    group: &GroupKey,
-    service: &Service,
-    text: &str,
-) -> Result<bool, BTreeSet<FactQuery>> {
-    let is = |image: &str| is_named(text, image);
-    let previous = service.previous.as_ref().is_some_and(|previous| is(&previous.image));
-    let sibling = group.kind == GroupKind::Database && world.members(group).any(|other| is(other.image()));
-    let history = world.history(group);
-    if is(service.image())
-        || previous
-        || sibling
-        || world.tasks(&service.id).iter().any(|task| is(&task.image))
-        || world.memory().longest_run(&service.id, text).is_some()
-        || history.known_here().any(|(id, image)| *id == service.id && is(image))
-    {
-        return Ok(true);
-    }
-    let mut wants = BTreeSet::new();
-    if !world.knows_history(&service.id) {
-        wants.insert(FactQuery::Tasks(service.id.clone()));
-    }
-    if !history.knows_sightings() {
-        wants.insert(FactQuery::ExternalDeploys(group.clone()));
-    }
-    if wants.is_empty() { Ok(false) } else { Err(wants) }
-}
-
-/// Describes the journal's newest entry that names an image for a service, and who wrote it, as it says itself; `None` if
-/// no entry that was read names it.
-pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<String> {
-    let history = world.history(group);
-    let named = history.newest_first().find(|entry| {
-        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
-        let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
-        steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
-            || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
-    });
-    let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
-    let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
-    match (named, seen()) {
-        (Some(entry), _) => Some(format!("change {} by {}", clean(&entry.slot.change), by(&entry.slot.labels.by))),
-        (None, Some(seen)) => Some(format!("recorded by {}", by(&seen.by))),
-        (None, None) => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::journal::ChangeState;
     use crate::sample;
     use crate::swarm::ServiceMode;
     use crate::swarm::world::Observation;
@@ -443,7 +279,7 @@ mod tests {
     }
 
     /// What the tasks of an image say about it, beside a service that runs another one.
-    fn past(tasks: Vec<Task>) -> ImageEvidence {
+    fn past(tasks: Vec<Task>) -> Evidence {
         let service = sample::service("web", "r/web:now");
         evidence(&world(&service, tasks), &GroupKey::of(&service), &service, "r/web:x")
     }

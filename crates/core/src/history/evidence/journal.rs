@@ -1,0 +1,141 @@
+//! What changes and recorded deploys show.
+
+use super::{Clues, ProvenRun};
+use crate::history::revision::Revision;
+use crate::history::service_steps::{CandidateSource, unit_of};
+use crate::image::same;
+use crate::journal::{ChangeState, StepState};
+use crate::plan::finding::Code;
+use crate::plan::{ImageRecord, PlacedImageStep, Step};
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, Service, Task};
+use crate::time::Time;
+
+impl Clues<'_> {
+    pub(super) fn add_journal_of_image(&mut self) {
+        let Self { world, group, service, image, .. } = *self;
+        let mut sightings = world.history(group).sightings();
+        if let Some(last) = sightings.find(|seen| seen.service_id == service.id && same(image, &seen.places.image)) {
+            self.runs.push(ProvenRun::seen(last.at));
+        }
+        match journal_says(world, group, service, image) {
+            Some((JournalVerdict::Ran, at)) => self.runs.push(ProvenRun::seen(at)),
+            Some((JournalVerdict::Failed, at)) => self.failures.push(at),
+            Some((JournalVerdict::Lacked, at)) => self.missing.push(at),
+            None => {}
+        }
+        // The engine forgets failed tasks, and the image that a rollback replaced needs no change of its own.
+        for (fared, at) in replaced(world, group, service, image) {
+            self.runs.extend(fared.ran.then(|| ProvenRun::seen(None)));
+            self.failures.extend(fared.failed.then_some(at));
+        }
+    }
+
+    pub(super) fn add_journal_of_revision(&mut self, revision: &Revision) {
+        let Self { world, group, service, image, .. } = *self;
+        let history = world.history(group);
+        if let Some(last) = history.sightings().find(|seen| seen.service_id == service.id && revision.is_seen_in(seen))
+        {
+            self.runs.push(ProvenRun::seen(last.at));
+        }
+        for entry in history.newest_first() {
+            let Ok(Some((step, state))) = unit_of(world, group, entry, service) else { continue };
+            let brought_it = match step.restore() {
+                Some(restore) if restore.origin_failed && revision.is(&step.from.image, &restore.from.copy) => {
+                    return self.failures.push(entry.slot.created);
+                }
+                Some(restore) => revision.is(&step.to.image, &restore.to.copy),
+                // A change knows a spec by the hash of all of it, which only the previous spec can be compared with.
+                None => {
+                    revision.source == CandidateSource::EnginePrevious
+                        && same(image, &step.to.image)
+                        && service.compared.as_ref().is_some_and(|specs| specs.previous_rest == step.rest)
+                }
+            };
+            if brought_it && state == StepState::Done {
+                return self.runs.push(ProvenRun::seen(entry.slot.created));
+            }
+        }
+    }
+}
+
+/// Returns the steps of changes that replaced this image in a service, with the start of the change. They say how it ran then.
+fn replaced<'a>(
+    world: &'a World,
+    group: &GroupKey,
+    service: &'a Service,
+    text: &'a str,
+) -> impl Iterator<Item = (ImageRecord, Option<Time>)> {
+    let steps = world.history(group).newest_first().flat_map(|entry| {
+        let began = entry.slot.labels.at.or(entry.slot.created);
+        let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
+        steps.filter_map(Step::service).map(move |step| (step, began))
+    });
+    steps.filter(|(of, _)| *of.id == service.id && same(text, &of.from.image)).map(|(of, began)| (of.fared, began))
+}
+
+/// The outcome of a change to an image in a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum JournalVerdict {
+    Ran,
+    Failed,
+    /// The nodes could not get the image.
+    Lacked,
+}
+
+/// Returns the outcome of the newest change to this image that tells something about it in a service, and when it began;
+/// `None` if no change does.
+fn journal_says(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    text: &str,
+) -> Option<(JournalVerdict, Option<Time>)> {
+    let mut lacked = None;
+    for entry in world.history(group).newest_first() {
+        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
+        let units = &plan.steps;
+        // Another number of replicas says nothing about the image: a new task may fail for lack of room.
+        let placed = plan.image_step(&service.id).filter(|placed| same(text, &placed.image.to.image));
+        let Some(PlacedImageStep { at, .. }) = placed else { continue };
+
+        let began = entry.slot.labels.at.or(entry.slot.created);
+        // A change of a service without tasks is done at once, and proves nothing.
+        let tasks = units.get(at).map_or(0, |step| step.effect.restarts + step.effect.stays);
+        // The last step that was touched is the one that failed: those before it may have gone back only because of it.
+        let is_last = (at + 1..units.len()).all(|later| entry.step_state(later) == StepState::Untouched);
+        // A rollback that nobody ordered leaves services that were failing before: otherwise such a change is a failed one.
+        let is_kept = |(at, step): (usize, &Step)| match entry.step_state(at) {
+            StepState::Done => step.image().is_some_and(|image| image.why_kept().is_some()),
+            state => matches!(state, StepState::Untouched | StepState::RolledBack),
+        };
+        let change = match entry.slot.labels.state {
+            ChangeState::Partial if units.iter().enumerate().all(is_kept) => ChangeState::Failed,
+            state => state,
+        };
+        match (entry.step_state(at), change) {
+            (StepState::Done, _) if tasks > 0 => return Some((JournalVerdict::Ran, began)),
+            _ if plan.finds(Code::OtherEdit, &service.name) => {}
+            // Of a change that the operator took back or left in part, a step can have failed on its way back.
+            (StepState::Failed | StepState::RolledBack, ChangeState::Failed) if is_last => {
+                if !lacked_since(world, service, text, began) {
+                    return Some((JournalVerdict::Failed, began));
+                }
+                lacked = lacked.or(Some((JournalVerdict::Lacked, began)));
+            }
+            _ => {}
+        }
+    }
+    lacked
+}
+
+/// Returns whether all tasks with an image that were created since then, at least one, ended because their node could not get
+/// it.
+fn lacked_since(world: &World, service: &Service, image: &str, since: Option<Time>) -> bool {
+    let mut tasks = world
+        .tasks(&service.id)
+        .iter()
+        .filter(|task| same(image, &task.image) && task.created >= since && !task.was_interrupted())
+        .peekable();
+    tasks.peek().is_some() && tasks.all(Task::lacked_its_image)
+}

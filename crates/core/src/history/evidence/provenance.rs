@@ -1,0 +1,64 @@
+//! Whether the engine or this machine knows that a service had an image, or only the journal says so. Whoever may create configs in
+//! the swarm can write that.
+
+use std::collections::BTreeSet;
+
+use crate::image::is_named;
+use crate::image::registry::FactQuery;
+use crate::plan::Step;
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, GroupKind, Service};
+use crate::text::sanitize::clean;
+
+/// Returns whether anything else than the journal knows that a service had an image: its spec, its previous spec, a task,
+/// another instance of the same database, this console, or the local log of this machine.
+///
+/// # Errors
+/// The queries that must be answered first.
+pub(crate) fn is_known_beside_journal(
+    world: &World,
+    group: &GroupKey,
+    service: &Service,
+    text: &str,
+) -> Result<bool, BTreeSet<FactQuery>> {
+    let is = |image: &str| is_named(text, image);
+    let previous = service.previous.as_ref().is_some_and(|previous| is(&previous.image));
+    let sibling = group.kind == GroupKind::Database && world.members(group).any(|other| is(other.image()));
+    let history = world.history(group);
+    if is(service.image())
+        || previous
+        || sibling
+        || world.tasks(&service.id).iter().any(|task| is(&task.image))
+        || world.memory().longest_run(&service.id, text).is_some()
+        || history.known_here().any(|(id, image)| *id == service.id && is(image))
+    {
+        return Ok(true);
+    }
+    let mut wants = BTreeSet::new();
+    if !world.knows_history(&service.id) {
+        wants.insert(FactQuery::Tasks(service.id.clone()));
+    }
+    if !history.knows_sightings() {
+        wants.insert(FactQuery::ExternalDeploys(group.clone()));
+    }
+    if wants.is_empty() { Ok(false) } else { Err(wants) }
+}
+
+/// Describes the journal's newest entry that names an image for a service, and who wrote it, as it says itself; `None` if
+/// no entry that was read names it.
+pub(crate) fn claimed_by(world: &World, group: &GroupKey, service: &Service, text: &str) -> Option<String> {
+    let history = world.history(group);
+    let named = history.newest_first().find(|entry| {
+        let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
+        let mut steps = plan.steps.iter().filter_map(Step::service).filter(|of| *of.id == service.id);
+        steps.any(|of| is_named(text, &of.to.image) || is_named(text, &of.from.image))
+            || plan.pins_after.as_ref().is_some_and(|pins| pins.contains(text))
+    });
+    let seen = || history.sightings().find(|seen| seen.service_id == service.id && is_named(text, &seen.places.image));
+    let by = |by: &str| if by.is_empty() { "an unnamed operator".to_owned() } else { clean(by) };
+    match (named, seen()) {
+        (Some(entry), _) => Some(format!("change {} by {}", clean(&entry.slot.change), by(&entry.slot.labels.by))),
+        (None, Some(seen)) => Some(format!("recorded by {}", by(&seen.by))),
+        (None, None) => None,
+    }
+}

@@ -1,0 +1,109 @@
+//! The images that were rolled back in a service: no update offers them, and no stack file should bring them back.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::evidence;
+use crate::history::docker_rollback::DockerRollback;
+use crate::history::revision::RunVerdict;
+use crate::history::service_steps::unread;
+use crate::image::registry::FactQuery;
+use crate::image::{Digest, ImageRef};
+use crate::journal::{ChangeState, StepState};
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, RollbackOrigin, Service, has_crashed};
+
+/// Why a service no longer has an image.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reversal {
+    /// A person wanted it out, who may have seen a fault that no task shows.
+    Ordered,
+    /// Its update failed, and pinnace or Docker took that back.
+    AfterFailure,
+    /// Docker took it out together with other edits, any of which may have been the fault.
+    WithOtherEdits,
+    /// Its tasks failed, and a later deploy replaced it.
+    Replaced,
+}
+
+impl Reversal {
+    pub(crate) fn describe(self) -> &'static str {
+        if self == Self::Replaced { "failed here" } else { "was rolled back" }
+    }
+}
+
+/// The images of one service.
+#[derive(Clone, Debug, Default)]
+pub struct RolledBack(Vec<(ImageRef, Reversal)>);
+
+impl RolledBack {
+    /// Returns the queries for the records of a group that are not read yet.
+    pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
+        let history = world.history(group);
+        let mut queries = unread(history, history.newest_first());
+        queries.extend((!world.knows_journal() && world.journal_fault().is_none()).then_some(FactQuery::Journal));
+        queries
+    }
+
+    /// Finds them in Docker's last rollback, the journal and the tasks that were read. The newest word about an image counts.
+    pub fn of(world: &World, group: &GroupKey, service: &Service) -> Self {
+        let mut words = BTreeMap::from([(service.image(), None)]);
+        if let Some(DockerRollback { image: Some(image), by, edits, .. }) = DockerRollback::of(world, group, service) {
+            let reversal = match by {
+                _ if !edits.is_empty() => Reversal::WithOtherEdits,
+                RollbackOrigin::Engine => Reversal::AfterFailure,
+                RollbackOrigin::Client => Reversal::Ordered,
+            };
+            words.insert(image, Some(reversal));
+        }
+        for entry in world.history(group).newest_first() {
+            let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };
+            let Some(placed) = plan.image_update(&service.id) else { continue };
+            let (from, to) = (placed.image.from.image.as_str(), placed.image.to.image.as_str());
+            match entry.step_state(placed.at) {
+                StepState::Done => {
+                    let is_against_it =
+                        plan.is_rollback() && !placed.image.undoes_rollback && !plan.takes_along(service);
+                    words.entry(to).or_insert(None);
+                    if is_against_it {
+                        words.entry(from).or_insert(Some(Reversal::Ordered));
+                    }
+                }
+                StepState::RolledBack if from != to && !plan.is_rollback() => {
+                    // Unasked, the steps before the one that failed went back only because of it.
+                    let failed =
+                        plan.image_updates().filter(|other| entry.step_state(other.at) != StepState::Untouched).last();
+                    if entry.slot.labels.state == ChangeState::RolledBackByUser {
+                        words.entry(to).or_insert(Some(Reversal::Ordered));
+                    } else if failed.is_some_and(|failed| {
+                        failed.image.to.image == to || entry.step_state(failed.at) == StepState::Done
+                    }) {
+                        words.entry(to).or_insert(Some(Reversal::AfterFailure));
+                    }
+                }
+                _ => {}
+            }
+        }
+        let crashed =
+            world.tasks(&service.id).iter().filter(|task| task.image != service.image() && has_crashed(service, task));
+        for image in crashed.map(|task| task.image.as_str()).collect::<BTreeSet<_>>() {
+            if evidence(world, group, service, image).verdict == RunVerdict::FailedHere {
+                words.entry(image).or_default().get_or_insert(Reversal::Replaced);
+            }
+        }
+        Self(words.into_iter().filter_map(|(image, word)| Some((ImageRef::parse(image).ok()?, word?))).collect())
+    }
+
+    /// Looks for an image: by digest if both are known, since a tag may have been built again.
+    pub fn find(&self, image: &ImageRef, digest: Option<&Digest>) -> Option<Reversal> {
+        let found = self.0.iter().find(|(back, _)| match back.digest.as_ref().zip(digest) {
+            Some((theirs, ours)) => theirs == ours,
+            None => back.same_repository(image) && back.tag_or_latest() == image.tag_or_latest(),
+        });
+        found.map(|(_, reversal)| *reversal)
+    }
+
+    /// Returns the query for the tasks of a service that may have had other images.
+    pub fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
+        (service.previous.is_some() && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
+    }
+}

@@ -1,0 +1,138 @@
+//! The newest deploy of a stack: a change of pinnace, or the updates that another client made together.
+//!
+//! `docker stack deploy` writes every service, changed or not, and so overwrites the previous specs of the deploy before. The time of
+//! that one is then known only from tasks.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::candidates::replaced_targets;
+use super::docker_rollback::DockerRollback;
+use crate::image::registry::FactQuery;
+use crate::journal::{ChangeEntry, StepState};
+use crate::swarm::id::ChangeId;
+use crate::swarm::world::World;
+use crate::swarm::{GroupKey, STACK_IMAGE, Service};
+use crate::time::Time;
+
+/// The time within which updates are one deploy.
+const TOGETHER: Duration = Duration::from_secs(10);
+/// The same for those that a stack deploy is known to have made: it asks a registry before each.
+const ONE_STACK_DEPLOY: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub(crate) struct NewestDeploy<'a> {
+    /// The change, if pinnace made it.
+    pub change: Option<&'a ChangeId>,
+    /// The services that still have an image from it.
+    pub updated: Vec<&'a Service>,
+    /// Those that it created, or of which it left the image.
+    pub edited: Vec<&'a Service>,
+    /// Those that Docker or the change itself took back.
+    pub taken_back: Vec<&'a Service>,
+}
+
+/// The last update that gave a service another revision.
+struct Update<'a> {
+    service: &'a Service,
+    at: Option<Time>,
+    has_new_image: bool,
+    is_taken_back: bool,
+}
+
+impl<'a> NewestDeploy<'a> {
+    /// # Errors
+    /// The queries that must be answered first.
+    pub fn of(world: &'a World, group: &GroupKey) -> Result<Self, BTreeSet<FactQuery>> {
+        let history = world.history(group);
+        let (mut deploy, mut ended) = (Self::default(), None);
+        for entry in history.newest_first() {
+            if entry.record.is_none() && !history.is_gone(entry) {
+                return Err([FactQuery::Record(entry.slot.change.clone())].into());
+            }
+            if let Some(found) = Self::of_change(world, entry) {
+                (deploy, ended) = (found, entry.slot.written);
+                break;
+            }
+        }
+        let written: Vec<&Service> = world.members(group).filter(|service| service.last_update() >= ended).collect();
+        let unread = written.iter().filter(|service| service.previous.is_some() && !world.knows_history(&service.id));
+        let wants: BTreeSet<_> = unread.map(|service| FactQuery::Tasks(service.id.clone())).collect();
+        if !wants.is_empty() {
+            return Err(wants);
+        }
+        let mut updates: Vec<_> = written.into_iter().map(|service| Update::of(world, group, service)).collect();
+        updates.retain(|update| update.at >= ended);
+        let Some(newest) = updates.iter().max_by_key(|update| update.at) else { return Ok(deploy) };
+        deploy = Self::default();
+        for update in updates.iter().filter(|update| update.goes_with(newest)) {
+            if update.is_taken_back {
+                deploy.taken_back.push(update.service);
+            } else if update.has_new_image {
+                deploy.updated.push(update.service);
+            } else {
+                deploy.edited.push(update.service);
+            }
+        }
+        Ok(deploy)
+    }
+
+    /// `None` if the change gave no service another revision, as a restart or a scaling does.
+    fn of_change(world: &'a World, entry: &'a ChangeEntry) -> Option<Self> {
+        let mut deploy = Self { change: Some(&entry.slot.change), ..Self::default() };
+        for placed in entry.record.as_ref()?.plan.image_updates() {
+            let Some(service) = world.services.get(&placed.image.service) else { continue };
+            match entry.step_state(placed.at) {
+                _ if placed.image.keeps_image() && placed.image.restore().is_none() => {}
+                StepState::Untouched => {}
+                StepState::RolledBack if !entry.record.as_ref()?.plan.is_rollback() => deploy.taken_back.push(service),
+                _ => deploy.updated.push(service),
+            }
+        }
+        (deploy.updated.len() + deploy.taken_back.len() > 0).then_some(deploy)
+    }
+}
+
+impl<'a> Update<'a> {
+    fn of(world: &World, group: &GroupKey, service: &'a Service) -> Self {
+        let is_taken_back = DockerRollback::of(world, group, service).is_some();
+        let has_new_image = service.previous.as_ref().is_some_and(|previous| previous.image != service.image());
+        let last = Self { service, at: service.last_update(), has_new_image, is_taken_back };
+        if is_taken_back || (service.has_new_revision() && service.update.is_some()) {
+            return last;
+        }
+        let tasks = world.tasks(&service.id);
+        let own = tasks.iter().filter(|task| service.is_revision_of(task));
+        if let Some(old) = tasks.iter().filter(|task| !service.is_revision_of(task)).max_by_key(|task| task.created) {
+            let at = own.clone().filter(|task| task.created > old.created).filter_map(|task| task.created).min();
+            // It has again what it had before a revision that failed.
+            let is_taken_back = old.failed() && own.into_iter().any(|task| task.created < old.created);
+            let at = if is_taken_back { old.created } else { at.or(last.at) };
+            return Self { service, at, has_new_image: old.image != service.image(), is_taken_back };
+        }
+        match replaced_targets(world, group, service).first() {
+            _ if service.has_new_revision() => last,
+            Some(before) => Self { at: before.at, has_new_image: true, ..last },
+            None => Self { at: service.created, ..last },
+        }
+    }
+
+    fn is_by_stack_deploy(&self) -> bool {
+        !self.is_taken_back
+            && self.service.previous_differs.iter().any(|part| part.names.iter().any(|name| name == STACK_IMAGE))
+    }
+
+    /// Returns whether a later write left the service as it was.
+    fn is_overwritten(&self) -> bool {
+        self.service.previous.is_some()
+            && !self.service.has_new_revision()
+            && self.service.previous_differs.is_empty()
+            && !self.service.is_forced()
+    }
+
+    fn goes_with(&self, newest: &Self) -> bool {
+        let limit = if self.is_by_stack_deploy() && newest.is_by_stack_deploy() { ONE_STACK_DEPLOY } else { TOGETHER };
+        let is_near = newest.at.zip(self.at).is_none_or(|(newest, own)| newest.since(own) <= limit);
+        is_near && (newest.is_overwritten() || !self.is_overwritten())
+    }
+}

@@ -1,0 +1,167 @@
+//! A revision: a task template with its image. Replicas, force counter, policies and labels make no other revision. Ports do, because
+//! the engine replaces the tasks for them.
+
+use std::sync::Arc;
+
+use super::edit_description::{join_parts, part_words};
+use super::service_steps::CandidateSource;
+use crate::image::{apart, same};
+use crate::journal::{ExternalDeploy, sorted_hash};
+use crate::swarm::{
+    EditableFields, OuterParts, PORTS, PartDifference, PartsHash, SpecCopy, Task, TemplateParts, UntouchedHash,
+    part_differences,
+};
+use crate::time::Time;
+
+/// What is known about the runs of an image or a revision in a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RunVerdict {
+    /// The image is proven to have run.
+    Ran,
+    /// A task or a change failed with the image, and no long run outweighs it.
+    FailedHere,
+    /// Nothing proves that the image ran or failed.
+    NotKnown,
+}
+
+/// What the id of a revision starts with, so that it is not taken for a tag or a change.
+pub(super) const ID_PREFIX: &str = "rev-";
+/// The number of hexadecimal digits in the id of a revision.
+pub(super) const ID_DIGITS: usize = 8;
+
+/// Returns whether a text has the form of a revision's id.
+pub(crate) fn is_revision_id(text: &str) -> bool {
+    text.strip_prefix(ID_PREFIX)
+        .is_some_and(|hex| hex.len() == ID_DIGITS && hex.bytes().all(|digit| digit.is_ascii_hexdigit()))
+}
+
+/// A revision, as in the copy that a rollback would restore.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Revision {
+    /// The image, the platforms and the force counter.
+    pub places: EditableFields,
+    pub source: CandidateSource,
+    /// A run that is only likely counts: revisions are restored in outages.
+    pub verdict: RunVerdict,
+    pub(crate) is_proven: bool,
+    /// Set if the last update was a rollback by Docker that took it out.
+    pub(crate) is_rolled_back: bool,
+    /// The time at which the service last had it.
+    pub last: Option<Time>,
+    pub(crate) template: Arc<TemplateParts>,
+    /// The hash of the template's text.
+    pub(crate) text: UntouchedHash,
+    /// `None` if they are unknown, or not known to differ between the two specs.
+    pub(crate) outer: Option<OuterParts>,
+    /// The number of its tasks that run.
+    pub(crate) running: usize,
+    /// Unset if only slots that no longer take tasks have it, such as that of a drained node: it may be months old.
+    pub(super) is_recent: bool,
+}
+
+impl Revision {
+    pub(super) fn new(
+        places: &EditableFields,
+        source: CandidateSource,
+        template: &Arc<TemplateParts>,
+        text: &UntouchedHash,
+    ) -> Self {
+        Self {
+            places: places.clone(),
+            source,
+            verdict: RunVerdict::NotKnown,
+            is_proven: false,
+            is_rolled_back: false,
+            last: None,
+            template: Arc::clone(template),
+            text: text.clone(),
+            outer: None,
+            running: 0,
+            is_recent: true,
+        }
+    }
+
+    /// Returns the id by which an operator names it: a hash of its whole template.
+    pub fn id(&self) -> String {
+        let ports = self.outer.iter().flat_map(|outer| &outer.parts).filter(|part| part.key.path == PORTS);
+        // Only the previous spec can have other ports with the same template.
+        let ports = ports.filter(|_| self.source == CandidateSource::EnginePrevious);
+        let hash = PartsHash::of(self.template.parts.iter().chain(ports));
+        format!("{ID_PREFIX}{}", &sorted_hash(&serde_json::json!([hash.as_str(), self.places.image]))[..ID_DIGITS])
+    }
+
+    /// Lists the parts, besides the image, in which another revision differs.
+    pub(crate) fn differences<'a>(&'a self, to: &'a Self) -> Vec<PartDifference<'a>> {
+        let mut all = part_differences(&self.template.parts, &to.template.parts);
+        if let (Some(from), Some(to)) = (&self.outer, &to.outer) {
+            all.extend(part_differences(&from.parts, &to.parts));
+        }
+        all
+    }
+
+    /// Returns whether another revision differs in more than the image.
+    pub fn has_other_parts(&self, other: &Self) -> bool {
+        !self.differences(other).is_empty()
+    }
+
+    /// Describes the step to another revision: `image 1.0.0 → 1.1.0 · environment DB_URL · secret db_pw_v2 → v3`.
+    pub(crate) fn describe_change(&self, to: &Self) -> String {
+        let (old, new) = apart(&self.places.image, &to.places.image);
+        let image =
+            (!same(&self.places.image, &to.places.image)).then(|| ("image".to_owned(), format!("{old} → {new}")));
+        let words: Vec<_> = image.into_iter().chain(self.differences(to).iter().map(part_words)).collect();
+        join_parts(words.iter().map(|(word, name)| (word.as_str(), name.as_str())))
+    }
+
+    /// Returns the names of the parts, besides the image, in which another revision differs: `DB_URL`, `command`.
+    pub fn part_names(&self, other: &Self) -> Vec<String> {
+        let name = |part: &PartDifference<'_>| match (part_words(part), part.from.and_then(|part| part.referred_name()))
+        {
+            ((word, name), None) if name.is_empty() => word,
+            ((_, name), None) => name,
+            ((word, _), Some(_)) => word,
+        };
+        let mut names: Vec<String> = self.differences(other).iter().map(name).collect();
+        names.dedup();
+        names
+    }
+
+    /// Returns the hashes by which its copy is found again.
+    pub(crate) fn copy(&self, with_outer: bool) -> SpecCopy {
+        SpecCopy {
+            template: PartsHash::of(&self.template.parts),
+            outer: self.outer.as_ref().filter(|_| with_outer).map(|outer| PartsHash::of(&outer.parts)),
+            text: Some(self.text.clone()),
+        }
+    }
+
+    /// Returns whether it has this image and these parts.
+    pub(crate) fn is(&self, image: &str, copy: &SpecCopy) -> bool {
+        let own = self.copy(copy.outer.is_some());
+        same(image, &self.places.image) && (own.template, own.outer) == (copy.template.clone(), copy.outer.clone())
+    }
+
+    /// Returns whether a console or `pinnace record` observed this revision.
+    pub(super) fn is_seen_in(&self, seen: &ExternalDeploy) -> bool {
+        seen.template.as_ref() == Some(&self.text) && same(&seen.places.image, &self.places.image)
+    }
+
+    pub(super) fn is_of(&self, task: &Task) -> bool {
+        let has_parts = || task.parts.as_ref().is_some_and(|template| template.parts == self.template.parts);
+        (task.image == self.places.image || same(&task.image, &self.places.image))
+            && (task.rest.as_deref() == Some(&self.text) || has_parts())
+    }
+
+    /// Takes its copy from a task, unless it has the same already.
+    pub(super) fn copy_from(&mut self, task: &Task) {
+        let Some((template, text)) = task.parts.as_ref().zip(task.rest.as_deref()) else { return };
+        let is_same = *text == self.text
+            && task.image == self.places.image
+            && task.places.platforms.value == self.places.platforms.value
+            && task.places.force_count() == self.places.force_count();
+        if !is_same {
+            (self.template, self.text) = (Arc::clone(template), text.clone());
+            (self.places, self.source) = ((*task.places).clone(), CandidateSource::OldTask);
+        }
+    }
+}
