@@ -64,6 +64,14 @@ fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("it is empty; is a variable not set?") } else { Ok(text.to_owned()) }
 }
 
+fn allowable(text: &str) -> Result<Code, &'static str> {
+    match Code::named(text) {
+        Some(Code::NotSigned) => Err("a missing signature cannot be allowed; sign the image, or change `[[trust]]`"),
+        Some(code) => Ok(code),
+        None => Err("there is no such finding; `pinnace check --explain all` lists them"),
+    }
+}
+
 /// Refuses `-` where a stream cannot do the job of a file.
 fn real_file(text: &str) -> Result<PathBuf, &'static str> {
     if text == "-" { Err("standard input and output cannot be used here; name a file") } else { Ok(text.into()) }
@@ -362,7 +370,7 @@ pub enum Verb {
     #[command(after_help = help::CHECK)]
     Check {
         /// Group or service to check
-        #[arg(required_unless_present = "explain")]
+        #[arg(required_unless_present = "explain", value_parser = not_blank)]
         group: Option<String>,
         /// Explain a finding: its meaning, its remedy and its source; `all` explains all of them
         #[arg(long, value_name = "CODE|all", conflicts_with_all = ["group", "pin", "unpin", "pins"])]
@@ -370,6 +378,9 @@ pub enum Verb {
         /// Check the images of this stack file instead: exit code 1 if its deploy would undo a pin or a rollback, or fail a check
         #[arg(long, value_name = "FILE", conflicts_with_all = ["explain", "pin", "unpin", "pins"], help_heading = "Pins")]
         stack_file: Option<PathBuf>,
+        /// Let the check pass in spite of this finding, unless it is a missing signature; can be repeated
+        #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = allowable, conflicts_with = "explain", help_heading = "Pins")]
+        allow: Vec<Code>,
         #[command(flatten)]
         edit: PinEditArgs,
         /// Print JSON

@@ -137,14 +137,14 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Pins { group: Some(group), write: Some(file), json, .. } => {
             Box::pin(change::stack_file::write(cli, &group, &file, json)).await
         }
-        Verb::Check { group: Some(group), stack_file: Some(file), json, .. } => {
-            Box::pin(change::stack_file::check(cli, &group, &file, json)).await
+        Verb::Check { group: Some(group), stack_file: Some(file), allow, json, .. } => {
+            Box::pin(change::stack_file::check(cli, &group, &file, &allow, json)).await
         }
         Verb::Pins { group: Some(group), permanent: true, json, .. } => show_pins::permanent(cli, &group, json).await,
         Verb::Pins { group, json, .. } => show_pins::run(cli, group.as_deref(), json).await,
         Verb::Check { explain: Some(code), json, .. } => check::explain(&cli.out, &code, json),
-        Verb::Check { group, edit, json, .. } => {
-            Box::pin(check::run(cli, &group.unwrap_or_default(), &edit, json)).await
+        Verb::Check { group, edit, allow, json, .. } => {
+            Box::pin(check::run(cli, &group.unwrap_or_default(), &edit, &allow, json)).await
         }
         Verb::Plan { group, pin_args, plan: options, out, json } => {
             Box::pin(plan::run(cli, &group, &pin_args, &options, out.as_deref(), json)).await

@@ -54,6 +54,17 @@ impl Out {
         }
     }
 
+    /// Prints the content of a file as it is.
+    pub(crate) fn bytes(&self, bytes: &[u8]) {
+        match self {
+            Self::Standard => standard_output::write_bytes(bytes),
+            Self::Kept(kept) => {
+                kept.lock().unwrap_or_else(PoisonError::into_inner).0.push_str(&String::from_utf8_lossy(bytes))
+            }
+            Self::Merged(_) => self.note(&String::from_utf8_lossy(bytes)),
+        }
+    }
+
     /// Prints a line of a stream that may have no end, about this time; returns false once nobody reads it.
     pub fn stream_line(&self, at: Option<Time>, text: &str) -> bool {
         if let Self::Merged(to) = self {

@@ -18,9 +18,13 @@ static FAILURE: OnceLock<ErrorKind> = OnceLock::new();
 
 /// Writes a text, without a buffer.
 pub fn write(text: &str) {
+    write_bytes(text.as_bytes());
+}
+
+pub fn write_bytes(bytes: &[u8]) {
     let stdout = io::stdout().lock();
     // `Stdout` itself reports success for a descriptor that is not open for writing.
-    attempt(|| File::from(stdout.as_fd().try_clone_to_owned()?).write_all(text.as_bytes()));
+    attempt(|| File::from(stdout.as_fd().try_clone_to_owned()?).write_all(bytes));
 }
 
 /// Writes the help or the version, with colours at a terminal.

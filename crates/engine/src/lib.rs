@@ -18,6 +18,7 @@ pub mod pin_drafts;
 pub mod private_files;
 pub mod process;
 pub mod registry;
+pub mod shared_files;
 pub mod signatures;
 mod task_checks;
 pub mod text_files;

@@ -109,20 +109,6 @@ pub fn replace(path: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Replaces the content of the operator's own file in the same way, and keeps its mode, a link to it, and if possible its owner.
-pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let path = path.canonicalize()?;
-    // Whoever may not write the file must not replace it through its folder.
-    let old = OpenOptions::new().write(true).open(&path)?.metadata()?;
-    let mut file = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new("/")))?;
-    file.write_all(bytes)?;
-    let _ = std::os::unix::fs::fchown(file.as_file(), Some(old.uid()), Some(old.gid()));
-    file.as_file().set_permissions(old.permissions())?;
-    file.as_file().sync_data()?;
-    file.persist(path).map_err(|error| error.error)?;
-    Ok(())
-}
-
 /// Returns a file name for an id: the id if it consists of letters, digits, `-` and `_` (at most 64), else a
 /// hash of it.
 ///

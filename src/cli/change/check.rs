@@ -3,30 +3,40 @@
 use serde_json::json;
 
 use super::pin_edit::{self, EditedPinDoc};
+use super::trust_coverage::{Coverage, warn_of_idle_rules};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Out, counted};
+use pinnace_core::image::ImageRef;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::pins;
-use pinnace_core::plan::finding::{Code, Finding, Severity, gathered};
+use pinnace_core::plan::finding::{Code, Finding, Guess, Severity, gathered};
 use pinnace_core::plan::{Goal, PlanOptions, Scope, check};
 use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, selector};
 
 /// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
-pub async fn run(cli: &CliContext, group: &str, edit: &PinEditArgs, json: bool) -> Result<Exit, Failure> {
+pub async fn run(
+    cli: &CliContext,
+    group: &str,
+    edit: &PinEditArgs,
+    allow: &[Code],
+    json: bool,
+) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
     let edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
-    let checked = counted(pins::read(&edited.text).pins.len(), "pin");
+    let pins = pins::read(&edited.text).pins;
+    let checked = Checked { what: counted(pins.len(), "pin"), trust: Vec::new() };
+    warn_of_idle_rules(&session, &world, pins.values().filter_map(|pin| ImageRef::parse(pin).ok()).collect());
     let mut findings = findings(&session, &mut world, &mut session.facts(), &group, edited).await?;
     let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
     findings.retain(|finding| {
         scope == Scope::Group || finding.services.is_empty() || finding.services.iter().any(is_meant)
     });
-    Ok(report(&session.out, &group, &checked, findings, json))
+    Ok(report(&session.out, &group, &checked, findings, allow, json))
 }
 
 /// Returns the findings about a group's edited pins, about their plan, and about what runs.
@@ -63,19 +73,50 @@ pub(super) async fn findings(
     Ok(findings)
 }
 
-/// Prints findings; an error is exit code 1.
-pub(super) fn report(out: &Out, group: &GroupKey, checked: &str, findings: Vec<Finding>, json: bool) -> Exit {
+pub(super) struct Checked {
+    /// A count with its noun.
+    pub what: String,
+    pub trust: Vec<Coverage>,
+}
+
+/// Prints findings; an error that is not allowed is exit code 1.
+pub(super) fn report(
+    out: &Out,
+    group: &GroupKey,
+    checked: &Checked,
+    mut findings: Vec<Finding>,
+    allow: &[Code],
+    json: bool,
+) -> Exit {
+    let mut exit = Exit::Done;
+    // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
+    for finding in findings.iter_mut().filter(|one| one.severity == Severity::Error || one.is(Code::ContractBroken)) {
+        if allow.iter().any(|code| finding.is(*code)) {
+            finding.severity = Severity::Warning;
+            finding.guess = Some(Guess::Allowed);
+            finding.shared_hint = None;
+            "you allowed this".clone_into(&mut finding.hint);
+        } else {
+            exit = Exit::Trouble;
+        }
+    }
     let findings = gathered(findings);
     if json {
-        out.json(&json!({ "group": group, "findings": findings }));
-    } else if findings.is_empty() {
-        out.line(&format!("{group}: {checked} checked, no findings"));
-    } else {
-        out.findings(&findings);
+        let mut all = json!({ "group": group, "findings": findings });
+        if !checked.trust.is_empty() {
+            all["trust"] = json!(checked.trust);
+        }
+        out.json(&all);
+        return exit;
     }
-    // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
-    let bad = findings.iter().any(|finding| finding.severity == Severity::Error || finding.is(Code::ContractBroken));
-    if bad { Exit::Trouble } else { Exit::Done }
+    if findings.is_empty() {
+        out.line(&format!("{group}: {} checked, no findings", checked.what));
+    }
+    out.findings(&findings);
+    for Coverage { repositories, images } in &checked.trust {
+        out.line(&format!("the rule of trust for {} covered {images} of {}", repositories.join(", "), checked.what));
+    }
+    exit
 }
 
 /// Prints the explanation of one finding code, or of all codes.

@@ -11,4 +11,5 @@ mod progress_text;
 pub(super) mod resume;
 pub(super) mod scale;
 pub(super) mod stack_file;
+mod trust_coverage;
 mod update;

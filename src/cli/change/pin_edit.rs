@@ -80,16 +80,15 @@ pub async fn edited(
             return Err(usage(message, "leave one of them out"));
         }
     }
-    let mut set = BTreeSet::new();
+    let mut edits = Vec::new();
     for PinChange { key, image, .. } in changes {
-        match image {
-            Some(image) => {
-                let image = whole_reference(session, world, (group, &key), image).await?;
-                set.extend([pins::pin(&mut text, world, group, &key, &image)]);
-            }
-            None => set.extend(pins::unpin(&mut text, world, group, &key)),
-        }
+        let image = match image {
+            Some(image) => Some(whole_reference(session, world, (group, &key), image).await?),
+            None => None,
+        };
+        edits.push((key, image));
     }
+    let set = pins::edit(&mut text, world, group, &edits);
     Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
 }
 

@@ -1,6 +1,6 @@
 //! `pinnace pins --write` and `pinnace check --stack-file`: a stack's file beside its pins.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use pinnace_core::history::RolledBack;
@@ -15,11 +15,12 @@ use pinnace_core::swarm::world::World;
 use pinnace_core::swarm::{GroupKey, GroupKind, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::saved_text::decode_exactly;
-use pinnace_engine::private_files::rewrite;
+use pinnace_engine::shared_files::rewrite;
 use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
 
-use super::check::{findings, report};
+use super::check::{Checked, findings, report};
 use super::pin_edit::EditedPinDoc;
+use super::trust_coverage::{Coverage, warn_of_idle_rules};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
@@ -67,14 +68,12 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let written = stack_file::write(&text, &images, &variables()).map_err(|why| unusable(file, why))?;
     let (out, is_filter) = (&session.out, is_standard_stream(file));
     if !is_filter && !written.changed.is_empty() {
-        let failed = |why| {
-            usage(format!("cannot write {}: {why}; it is as it was", file.display()), "make it and its folder writable")
-        };
+        let failed = |why| usage(format!("cannot write {}: {why}", file.display()), "make it and its folder writable");
         rewrite(file, &encoding.encode(&written.text)).map_err(failed)?;
     }
     let say = |line: &str| if is_filter { out.note(&clean(line)) } else { out.line(&clean(line)) };
     if is_filter {
-        out.line(written.text.strip_suffix('\n').unwrap_or(&written.text));
+        out.bytes(&encoding.encode(&written.text));
     }
     if json && !is_filter {
         out.json(&written);
@@ -97,7 +96,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
 }
 
 /// Checks the images of a stack file before its deploy; an error is exit code 1.
-pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
+pub async fn check(cli: &CliContext, name: &str, file: &Path, allow: &[Code], json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     if let Some(mistake) = &session.config.settings.locked_by {
@@ -108,6 +107,13 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {
             let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
+            let is_letter = |one: char| one.is_ascii_alphanumeric();
+            if !name.starts_with(is_letter) || !name.chars().all(|one| is_letter(one) || "-_.".contains(one)) {
+                return Err(usage(
+                    format!("`{name}` cannot be the name of a stack"),
+                    "use the name that `docker stack deploy` gets; is a variable not set?",
+                ));
+            }
             session
                 .out
                 .note(&clean(&format!("the swarm has no stack `{name}`: the file is checked for its first deploy")));
@@ -121,21 +127,33 @@ pub async fn check(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
         scope == Scope::Group
             || world.members(&group).any(|service| service.name == one.service && scope.holds(service))
     });
+    if images.is_empty() {
+        return Err(usage(
+            format!("`{name}` is a service of {group}, and {} does not have it", name_of(file)),
+            "name a stack; for a first deploy, write it as `stack/NAME`",
+        ));
+    }
     let (in_force, mut facts) = (session.pins_in_force(&mut world, &group).await?, session.facts());
     let mut past = RolledBack::queries(&world, &group);
     past.extend(world.members(&group).filter_map(|service| RolledBack::task_query(&world, service)));
     session.cluster.learn(&past, &mut world, &mut facts).await?;
     session.cluster.learn_all(&mut facts, |facts| stack_file::queries(&images, facts)).await;
-    let mut found = stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts);
+    let mut found = Vec::from_iter(stack_file::similar_stack(&group, &images, &world));
     // Docker takes `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|one| one.image.with_tag()).collect();
     let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
     if let Goal::Pins { text, set, .. } = updates::pinning(&world, &group, &in_force, as_pins) {
         let edited = EditedPinDoc { text, set, remarks: Vec::new() };
         let all = findings(&session, &mut world, &mut facts, &group, edited).await?.into_iter();
-        let is_meant =
-            |services: &[String]| services.is_empty() || images.iter().any(|one| services.contains(&one.service));
+        let names: BTreeSet<&String> = images.iter().map(|one| &one.service).collect();
+        let is_meant = |services: &[String]| services.is_empty() || services.iter().any(|name| names.contains(name));
         found.extend(all.filter(|one| !one.is(Code::WillBeOverwritten) && is_meant(&one.services)));
     }
-    Ok(report(&session.out, &group, &counted(images.len(), "image"), found, json))
+    // This comes last, because it uses the build times that the checks of pins have read.
+    found.extend(stack_file::check(&group, &images, &pins::read(&in_force), &world, &facts));
+    let images: Vec<_> = images.into_iter().map(|one| one.image).collect();
+    let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();
+    let checked = Checked { what: counted(images.len(), "image"), trust };
+    warn_of_idle_rules(&session, &world, images);
+    Ok(report(&session.out, &group, &checked, found, allow, json))
 }

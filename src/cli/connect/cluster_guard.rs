@@ -98,13 +98,8 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
     Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
 }
 
-/// Warns of mistakes in the configuration, and returns the swarm's protection with the name of the cluster that has it.
+/// Returns the swarm's protection with the name of the cluster that has it.
 async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
-    let locked_by = session.config.settings.locked_by.as_ref();
-    // The mistake that locks was printed when the configuration was read.
-    for warning in session.config.warnings.iter().filter(|warning| Some(*warning) != locked_by) {
-        session.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
-    }
     ask_guarded_clusters(session).await.map_err(|fault| Failure {
         message: format!("not started: cannot check whether this swarm is a guarded one: {}", fault.why()),
         ..fault.into()

@@ -43,8 +43,17 @@ impl CliContext {
     /// If the file that the command line names does not exist.
     pub fn configuration(&self) -> Result<Configuration, Failure> {
         let config = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?.into();
-        self.warn_of_lock(&config);
+        self.warn_of_mistakes(&config);
         Ok(config)
+    }
+
+    pub fn warn_of_mistakes(&self, config: &Configuration) {
+        self.warn_of_lock(config);
+        if self.choice.is_none() {
+            for warning in config.warnings.iter().filter(|one| Some(*one) != config.settings.locked_by.as_ref()) {
+                self.out.note(&clean(&format!("warning: {warning}").replace('\n', "; ")));
+            }
+        }
     }
 
     /// Warns if a mistake in the configuration makes pinnace read-only.

@@ -121,7 +121,8 @@ struct KeyOutput {
 
 /// Prints the keys of a keymap.
 pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
-    let (config, _) = settings(&cli.common)?;
+    let (config, warnings) = settings(&cli.common)?;
+    cli.warn_of_mistakes(&(config.clone(), warnings).into());
     let keymap = if let Some(name) = name {
         let keymaps = config.keymaps();
         let names: Vec<String> = keymaps.iter().map(|keymap| keymap.name().to_owned()).collect();

@@ -206,11 +206,12 @@ impl Handover {
 /// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
 fn plain(text: &str) -> String {
     let word = |word: &str| {
-        let has_markup =
-            word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']) || word.contains("://");
+        let has_markup = word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']);
+        let is_address = word.split_once('@').is_some_and(|(_, host)| host.trim_end_matches('.').contains('.'));
+        let is_link = is_address || word.contains("://") || word.to_lowercase().contains("www.");
         let is_edge = |at: usize| !word[..at].ends_with(char::is_alphanumeric);
         let has_sign = word.match_indices(['_', '@', '#']).any(|(at, _)| is_edge(at));
-        if has_markup || has_sign { format!("`{}`", word.replace('`', "'")) } else { word.to_owned() }
+        if has_markup || is_link || has_sign { format!("`{}`", word.replace('`', "'")) } else { word.to_owned() }
     };
     clean(text).split(' ').map(word).collect::<Vec<_>>().join(" ")
 }
@@ -323,6 +324,7 @@ mod tests {
 
     #[test]
     fn text_from_outside_is_no_markup() {
+        assert_eq!(plain("see (WWW.example.com) or a@b.org"), "see `(WWW.example.com)` or `a@b.org`");
         assert_eq!(plain("shop_web 1.2@ab12 is pending"), "shop_web 1.2@ab12 is pending");
         let hostile = "@all [x](http://y) <img> _a_ ``` “#1” a\nb";
         assert!(

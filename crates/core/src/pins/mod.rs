@@ -18,7 +18,8 @@ pub(crate) use edit_findings::edit_findings;
 pub(crate) use effective::image_of_manifest;
 pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
 pub use read::read;
-pub use text_edits::{clear, pin, set, template, unpin, with_place_for};
+pub(crate) use text_edits::edit_as_read;
+pub use text_edits::{clear, edit, set, template, with_place_for};
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -180,8 +181,7 @@ pub(crate) fn names_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
 
 /// Returns all keys that are the same pin as this one, strongest first.
 pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
-    let covered =
-        |key: &PinScope| world.members(group).filter(|service| covers(key, group, service)).collect::<Vec<_>>();
+    let covered = |key: &PinScope| covered_by(key, group, world);
     let mut names = match covered(key).as_slice() {
         [service] => names_of(group, service),
         _ => Vec::new(),
@@ -195,6 +195,15 @@ pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope
 /// was added.
 pub(crate) fn means(pin: &str, image: &str) -> bool {
     pin == image || image.split('@').next() == Some(pin)
+}
+
+pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World) -> Vec<&'a Service> {
+    let mut services: Vec<&Service> = match key {
+        PinScope::Group => world.members(group).collect(),
+        PinScope::Member(name) | PinScope::Service(name) => world.members_named(group, name).collect(),
+    };
+    services.retain(|service| covers(key, group, service));
+    services
 }
 
 /// Returns whether a pin with this key applies to a service.
@@ -217,8 +226,7 @@ pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
 /// Returns the key under which `--pin MEMBER=REF` and the console pin a member: a db node, or else the
 /// service. `None` if the group has no such member.
 pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
-    let mut services = world.members(group);
-    let found = services.find(|service| member_of(service) == member || service.name == member)?;
+    let found = world.members_named(group, member).next()?;
     Some(key_by(group, found, member))
 }
 

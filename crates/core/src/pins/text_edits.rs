@@ -1,35 +1,63 @@
-//! Edits of pin documents as text: setting and clearing one pin, and the initial document of a group.
+//! Edits of pin documents as text: setting and clearing pins, and the initial document of a group.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{PinScope, key_by, keys_of, read, synonyms};
+use super::{PinDoc, PinScope, key_by, keys_of, read, synonyms};
 use crate::swarm::world::World;
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 
-/// Sets a pin in a document, under the name that it has there, and clears it under its other names. Returns that name.
-pub fn pin(text: &mut String, world: &World, group: &GroupKey, key: &PinScope, image: &str) -> PinScope {
-    let (doc, names) = (read(text), synonyms(world, group, key));
-    let pinned = names.iter().find(|name| doc.pins.contains_key(name));
-    let key = pinned.or_else(|| names.iter().find(|name| doc.headers.contains_key(name))).unwrap_or(key);
-    for other in names.iter().filter(|name| *name != key && doc.pins.contains_key(name)) {
-        *text = clear(text, other);
+/// Sets pins in a document, each under the name that it has there, and clears them under their other names. A pin without an image
+/// is cleared under all. Returns the names that were set, and all names of the cleared pins.
+pub fn edit(
+    text: &mut String,
+    world: &World,
+    group: &GroupKey,
+    pins: &[(PinScope, Option<String>)],
+) -> BTreeSet<PinScope> {
+    let doc = read(text);
+    let (mut edits, mut named) = (Vec::new(), BTreeSet::new());
+    for (key, image) in pins {
+        let names = synonyms(world, group, key);
+        if names.iter().any(|name| named.contains(name)) {
+            continue;
+        }
+        if image.is_none() {
+            edits.extend(names.iter().map(|name| (name.clone(), None)));
+            named.extend(names);
+            continue;
+        }
+        let pinned = names.iter().find(|name| doc.pins.contains_key(name));
+        let key = pinned.or_else(|| names.iter().find(|name| doc.headers.contains_key(name))).unwrap_or(key);
+        for other in names.iter().filter(|name| *name != key && doc.pins.contains_key(name)) {
+            edits.push((other.clone(), None));
+        }
+        edits.push((key.clone(), image.as_deref()));
+        named.insert(key.clone());
     }
-    *text = set(text, key, image);
-    key.clone()
+    edit_as_read(text, &doc, edits);
+    named
 }
 
-/// Clears a pin in a document under all its names, and returns these.
-pub fn unpin(text: &mut String, world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
-    let names = synonyms(world, group, key);
-    for name in &names {
-        *text = clear(text, name);
+/// Sets or clears exactly these keys, which differ from each other, in the text from which `doc` was read.
+pub(crate) fn edit_as_read(text: &mut String, doc: &PinDoc, mut edits: Vec<(PinScope, Option<&str>)>) {
+    // From the end, and new sections last, so that the positions of one reading hold for all edits.
+    edits.sort_by_key(|(key, _)| Reverse(doc.place.get(key).or(doc.headers.get(key)).map(|at| at.start)));
+    for (key, image) in edits {
+        *text = match image {
+            Some(image) => set_as_read(text, doc, &key, image),
+            None => clear_as_read(text, doc, &key),
+        };
     }
-    names
 }
 
 /// Returns the document with this key set; the rest of the text stays unchanged.
 pub fn set(text: &str, key: &PinScope, image: &str) -> String {
-    let doc = read(text);
+    set_as_read(text, &read(text), key, image)
+}
+
+fn set_as_read(text: &str, doc: &PinDoc, key: &PinScope, image: &str) -> String {
     let value = toml::Value::from(image).to_string();
     if let Some(at) = doc.place.get(key) {
         return format!("{}{value}{}", &text[..at.start], &text[at.end..]);
@@ -78,12 +106,15 @@ fn with_line(text: &str, at: usize, line: &str) -> String {
 
 /// Returns the document without this pin: its line is removed, its section stays.
 pub fn clear(text: &str, key: &PinScope) -> String {
-    let doc = read(text);
+    clear_as_read(text, &read(text), key)
+}
+
+fn clear_as_read(text: &str, doc: &PinDoc, key: &PinScope) -> String {
     let Some(at) = doc.place.get(key) else { return text.to_owned() };
     let start = text[..at.start].rfind('\n').map_or(0, |line| line + 1);
     // An inline table has more on its line than this pin, and a blank image is no pin.
     if text[start..at.start].contains('{') {
-        return set(text, key, "");
+        return set_as_read(text, doc, key, "");
     }
     let end = text[at.end..].find('\n').map_or(text.len(), |line| at.end + line + 1);
     format!("{}{}", &text[..start], &text[end..])

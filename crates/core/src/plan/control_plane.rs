@@ -71,6 +71,10 @@ impl<'a> Planner<'a> {
                 let hint = "leave out `--via`; afterwards `pinnace apply GROUP --via control-plane` makes it last";
                 return Err(Problem::new("only an edit of the pins goes through the control plane", hint));
             }
+            _ if self.options.spec_file.is_some() => {
+                let hint = "leave it out, or edit the pins of a pgEdge database with `--via control-plane`";
+                return Err(Problem::new("`--spec` is only for a change through the control plane", hint));
+            }
             _ => None,
         };
         let mut query = match self.world.database_query(self.group, Effort::Plan, self.facts) {

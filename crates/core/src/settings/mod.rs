@@ -202,7 +202,7 @@ impl Settings {
         let (mut settings, mut mistakes) = (Self::default(), Mistakes::default());
         for entry in TomlEntry::all(&text, &table) {
             if !["read_only", "cluster", "guard"].contains(&entry.key) && mistakes.locking.len() < WARNINGS {
-                mistakes.locking.extend(guards::stray(&entry));
+                mistakes.locking.extend(guards::stray(&entry).or_else(|| trust::stray(&entry)));
             }
             // Finding the line of each of thousands of unknown keys would take seconds.
             if KEYS.contains(&entry.key) || mistakes.other.len() < WARNINGS {
@@ -280,8 +280,6 @@ impl Settings {
             "tag_patterns" => self.tag_patterns.extend(read_each(&entry.table()?, tag_pattern, other)),
             "guard" => self.guards = read_each(&entry.tables(other), guards::read, locking),
             "cluster" => self.clusters(entry, mistakes),
-            // It may be a rule of trust.
-            key if strsim::osa_distance(&key.to_lowercase(), "trust") <= 2 => locking.push(entry.unknown("key", KEYS)),
             _ => return Err(entry.unknown("key", KEYS)),
         }
         Ok(())

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::repository;
 use crate::image::registry::signature::{Signer, TrustRule};
+use crate::text::fuzzy::nearest;
 use crate::text::source_text::ConfigWarning;
 use crate::text::toml_entry::TomlEntry;
 
@@ -38,6 +39,40 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<TrustRule, ConfigWarning> {
         _ => return mistake("a rule of trust needs either `key`, or an `identity` and its `issuer`"),
     };
     Ok(TrustRule { repositories, signer, root })
+}
+
+/// Finds what looks like a rule in a top-level entry: one under another name, or without its header.
+pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
+    if entry.key == "trust" {
+        return None;
+    }
+    let is_setting = super::KEYS.contains(&entry.key);
+    let name = entry.key.to_lowercase();
+    if !is_setting && strsim::osa_distance(&name, "trust") <= 2 {
+        return Some(entry.unknown("key", super::KEYS));
+    }
+    misplaced(entry, is_setting)
+}
+
+fn misplaced(entry: &TomlEntry<'_>, is_in_setting: bool) -> Option<ConfigWarning> {
+    let name = entry.key.to_lowercase();
+    // Other settings have a `key` of their own, or take any name as a key.
+    let is_of_rule = if is_in_setting && entry.value.is_str() {
+        name == "repositories"
+    } else {
+        KEYS.contains(&name.as_str())
+            || nearest(&name, ["repositories"]).is_some()
+            || (!is_in_setting
+                && ["trust", "signature", "signer", "signing", "cosign", "sigstore"]
+                    .iter()
+                    .any(|word| name.contains(word)))
+    };
+    if is_of_rule {
+        let message = format!("`{}` looks like part of a rule of trust, and has no effect here", entry.key);
+        return Some(entry.key_warning(message).with_hint("begin each rule with `[[trust]]`"));
+    }
+    let inner = if entry.value.is_array() { entry.items() } else { entry.entries()? };
+    inner.iter().find_map(|part| misplaced(part, is_in_setting))
 }
 
 /// Returns a repository, or a beginning with its `*`, as it is compared: with its registry.

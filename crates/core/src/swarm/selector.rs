@@ -158,10 +158,10 @@ pub fn scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
 }
 
 fn exact_scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
-    if world.members(group).any(|service| service.name == name) {
+    if world.members_named(group, name).any(|service| service.name == name) {
         return Some(Scope::Service(name.to_owned()));
     }
-    world.members(group).any(|service| member_of(service) == name).then(|| Scope::Member(name.to_owned()))
+    world.members_named(group, name).next().map(|_| Scope::Member(name.to_owned()))
 }
 
 fn one<T>(name: &str, mut found: Vec<T>, text: impl Fn(&T) -> String) -> Option<Result<T, NameMatchError>> {

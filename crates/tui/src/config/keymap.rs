@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 
 use super::inheritance::{FileCatalog, ParsedFile};
 use super::key::{Key, KeySequence};
+use super::original_keys::is_original;
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText};
 use super::{Action, KeyContext, builtin};
 use pinnace_core::text::toml_entry::TomlEntry;
@@ -41,6 +42,17 @@ struct KeymapEntry {
     keys: KeySequence,
     action: Option<Action>,
     at: ConfigPosition,
+    is_built_in: bool,
+}
+
+impl KeymapEntry {
+    /// Returns whether this is a built-in binding that would be in the way of a user's.
+    fn yields_to(&self, users: &Self) -> bool {
+        let hides =
+            self.keys == users.keys && users.context == KeyContext::Global && !is_original(self.context, &self.keys);
+        let overlaps = self.keys.goes_on_after(users.keys.as_slice()) || users.keys.goes_on_after(self.keys.as_slice());
+        self.is_built_in && (hides || overlaps)
+    }
 }
 
 /// A binding that is active in a context.
@@ -149,9 +161,16 @@ impl Keymap {
         reached.into_iter().flatten().filter_map(|index| self.rows.get(*index))
     }
 
+    /// Finds the rows that a context reaches, without the built-in ones that yield to the user's.
+    fn find_reached(&self, context: KeyContext) -> Vec<usize> {
+        let users = self.reached_among(context, |row| !row.is_built_in).into_iter().map(|index| &self.rows[index]);
+        let users: Vec<&KeymapEntry> = users.filter(|row| row.action.is_some()).collect();
+        self.reached_among(context, |row| !users.iter().any(|own| row.yields_to(own)))
+    }
+
     /// Finds the rows of the section itself, of the section below it, and of `[global]`, in this order. An
     /// inherited row is left out if its keys are already bound or unbound, or are read as text.
-    fn find_reached(&self, context: KeyContext) -> Vec<usize> {
+    fn reached_among(&self, context: KeyContext, counts: impl Fn(&KeymapEntry) -> bool) -> Vec<usize> {
         let global = (context != KeyContext::Global).then_some(KeyContext::Global);
         let mut taken = BTreeSet::new();
         let mut reached = Vec::new();
@@ -159,7 +178,10 @@ impl Keymap {
             let is_read_as_text =
                 |row: &KeymapEntry| section == KeyContext::Global && context.takes_text() && !row.keys.leaves_text();
             let found = self.rows.iter().enumerate().filter(|(_, row)| {
-                row.context == section && !taken.contains(&row.keys) && (section == context || !is_read_as_text(row))
+                row.context == section
+                    && counts(row)
+                    && !taken.contains(&row.keys)
+                    && (section == context || !is_read_as_text(row))
             });
             let found: Vec<(usize, &KeymapEntry)> = found.collect();
             taken.extend(found.iter().map(|(_, row)| &row.keys));
@@ -169,6 +191,7 @@ impl Keymap {
     }
 
     fn overlay(&mut self, layer: &ParsedFile<'_>, warnings: &mut Vec<ConfigWarning>) {
+        let is_built_in = builtin::KEYMAPS.contains(&layer.text);
         for section in TomlEntry::all(&layer.text, &layer.table) {
             if section.key == "inherits" {
                 continue;
@@ -183,7 +206,7 @@ impl Keymap {
                 continue;
             };
             for entry in entries {
-                warnings.extend(row(context, &entry).and_then(|row| self.insert(row)).err());
+                warnings.extend(row(context, &entry, is_built_in).and_then(|row| self.insert(row)).err());
             }
         }
     }
@@ -253,7 +276,7 @@ fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
 }
 
 /// Reads one binding of a section.
-fn row(context: KeyContext, entry: &TomlEntry<'_>) -> Result<KeymapEntry, ConfigWarning> {
+fn row(context: KeyContext, entry: &TomlEntry<'_>, is_built_in: bool) -> Result<KeymapEntry, ConfigWarning> {
     let keys: KeySequence = entry.key.parse().map_err(|error: super::KeyParseError| {
         // The position is inside the quotes; bare keys have none.
         let quote = usize::from(entry.key_span.len() > entry.key.len());
@@ -267,7 +290,7 @@ fn row(context: KeyContext, entry: &TomlEntry<'_>) -> Result<KeymapEntry, Config
         None => return Err(entry.unknown_value("action", Action::names().chain([UNBOUND]))),
     };
     let at = entry.text.place(entry.key_span.start);
-    Ok(KeymapEntry { context, keys, action, at })
+    Ok(KeymapEntry { context, keys, action, at, is_built_in })
 }
 
 /// The keymap that all others inherit from.
@@ -451,13 +474,13 @@ mod tests {
             ("[fleet]\nX = \"none\"\n", "2:1", "`X` is not bound in [fleet]", None),
             ("fleet = 1\n", "1:9", "`fleet` should be a section of keys, not a whole number", None),
             (
-                "[global]\ng = \"top\"\n",
+                "[global]\n'g g' = 'top'\ng = 'top'\n",
                 "2:1",
                 "`g g` in [global] is unreachable because of `g` in [global]",
                 Some("unbind one of them with `\"KEY\" = \"none\"`"),
             ),
             (
-                "[fleet]\n\"j x\" = \"logs\"\n",
+                "[fleet]\n'j x' = 'logs'\n[global]\nj = 'down'\n",
                 "2:1",
                 "`j` in [global] is unreachable because of `j x` in [fleet]",
                 Some("unbind one of them with `\"KEY\" = \"none\"`"),
@@ -476,5 +499,36 @@ mod tests {
         let (map, warnings) = keymap("[fleet]\n? = \"logs\"\n\"f7\" = \"logs\"\n");
         assert_eq!(press(&map, KeyContext::Fleet, "f7"), KeyMatch::Run(Action::Logs));
         assert!(!warnings.is_empty() && warnings.iter().all(|warning| warning.line == 2), "{warnings:?}");
+    }
+
+    #[test]
+    fn a_users_key_wins_over_a_built_in_one() {
+        for (section, keys) in
+            [("fleet", "r r"), ("fleet", "H x"), ("fleet", "z"), ("global", "g"), ("global", "u"), ("global", "V x")]
+        {
+            let (map, warnings) = keymap(&format!("[{section}]\n'{keys}' = 'help'\n"));
+            assert_eq!(
+                (press(&map, KeyContext::Fleet, keys), warnings),
+                (KeyMatch::Run(Action::Help), vec![]),
+                "{keys}"
+            );
+            if let Some((first, _)) = keys.split_once(' ') {
+                assert_eq!(press(&map, KeyContext::Fleet, first), KeyMatch::Pending);
+            }
+        }
+        let (map, _) = keymap("[global]\nR = 'help'\n");
+        assert_eq!(press(&map, KeyContext::Fleet, "R"), KeyMatch::Run(Action::Rollback));
+    }
+
+    #[test]
+    fn h_and_l_move_on_every_screen_in_vim() {
+        let (map, _) = Keymap::load("vim", &[]);
+        for context in KeyContext::ALL.iter().filter(|context| !context.takes_text()) {
+            assert_eq!(
+                ["h", "l"].map(|key| press(&map, *context, key)),
+                [Action::Left, Action::Right].map(KeyMatch::Run),
+                "{context}"
+            );
+        }
     }
 }

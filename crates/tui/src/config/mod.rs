@@ -8,6 +8,7 @@ pub mod builtin;
 mod inheritance;
 mod key;
 mod keymap;
+mod original_keys;
 mod theme;
 
 pub use crate::action::{Action, KeyContext};

@@ -170,19 +170,20 @@ impl ImagePicker {
             Some(image) => Some(self.image_for(&model.clusters, target, image)),
             None => self.typed_image(&model.clusters, target),
         };
-        let mut edits: BTreeMap<(ClusterId, GroupKey), (String, BTreeSet<PinScope>)> = BTreeMap::new();
+        let mut edits: BTreeMap<(ClusterId, GroupKey), Vec<_>> = BTreeMap::new();
         for target in &self.targets {
             let Some(image) = image_for(target) else {
                 model.say(Severity::Info, "nothing to plan: no image is chosen", "type a tag, or press esc");
                 return None;
             };
-            let in_force = || in_force(&model.clusters[target.cluster], &target.group).to_owned();
-            let edit = edits.entry((target.cluster, target.group.clone()));
-            let (text, set) = edit.or_insert_with(|| (in_force(), BTreeSet::new()));
-            set.insert(pins::pin(text, &model.clusters[target.cluster].world, &target.group, &target.key, &image));
+            edits.entry((target.cluster, target.group.clone())).or_default().push((target.key.clone(), Some(image)));
         }
 
-        let goals = edits.into_iter().map(|((cluster, group), (text, set))| (cluster, Goal::Pins { group, text, set }));
+        let goals = edits.into_iter().map(|((cluster, group), edits)| {
+            let mut text = in_force(&model.clusters[cluster], &group).to_owned();
+            let set = pins::edit(&mut text, &model.clusters[cluster].world, &group, &edits);
+            (cluster, Goal::Pins { group, text, set })
+        });
         Some(goals.collect())
     }
 }

@@ -295,6 +295,7 @@ fn no_finding_is_left_out() {
         Code::StoredLogin,
         Code::NotSigned,
         Code::NotUpdated,
+        Code::SimilarStack,
         Code::UndoesPin,
         Code::BringsBack,
     ];

@@ -3,6 +3,7 @@
 mod brevity;
 mod custom_images;
 mod databases;
+mod gate;
 mod other_edits;
 mod permanent;
 mod plan_options;

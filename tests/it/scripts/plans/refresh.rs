@@ -155,6 +155,7 @@ async fn the_gate_stops_a_deploy_that_undoes_a_pin_or_a_rollback() {
     pin(&operator, "1.6.2").await;
     operator.run(&["rollback", "shop_api", "--ack"]).await.exit(0);
     says(&gate("api", "1.6.2").await.exit(1), "error brings-back");
+    operator.run(&["check", "shop", "--stack-file", file, "--allow=brings-back"]).await.exit(0);
     operator.run(&["pins", "shop", "--write", file]).await.exit(0);
     operator.run(&["check", "shop", "--stack-file", file]).await.exit(0);
     operator.run(&["apply", "shop_api", "--unpin", ".", "--ack"]).await.exit(0);

@@ -73,7 +73,7 @@ pub struct Facts {
     images: BTreeMap<String, Fact<ResolvedImage>>,
     heads: BTreeMap<String, Fact<Digest>>,
     signatures: BTreeMap<SignatureQuery, Fact<Signed>>,
-    trust: Arc<[TrustRule]>,
+    pub(crate) trust: Arc<[TrustRule]>,
     tag_patterns: Arc<BTreeMap<String, String>>,
     abouts: BTreeMap<String, Fact<Arc<ImageInfo>>>,
     packages: BTreeMap<String, Fact<Arc<PackageList>>>,

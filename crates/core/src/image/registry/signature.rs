@@ -6,7 +6,7 @@ use crate::image::ImageRef;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TrustRule {
     /// Each with its registry; one that ends in `*` stands for all that begin like it.
-    pub(crate) repositories: Vec<String>,
+    pub repositories: Vec<String>,
     pub signer: Signer,
     /// The file of Sigstore's trusted root; `None` for the public one.
     pub root: Option<String>,
@@ -26,14 +26,26 @@ pub fn fits(pattern: &str, text: &str) -> bool {
 }
 
 impl TrustRule {
-    pub(crate) fn covers(&self, image: &ImageRef) -> bool {
-        // The same registry under other spellings.
-        let host = image.host.to_lowercase().replace("registry-1.docker.io", "docker.io");
-        let repository = format!("{}/{}", host.trim_end_matches(":443"), image.path);
-        self.repositories
-            .iter()
-            .any(|pattern| fits(pattern, &repository) || fits(pattern, &image.canonical_repository()))
+    pub fn covers(&self, image: &ImageRef) -> bool {
+        self.repositories.iter().any(|pattern| covers(pattern, image))
     }
+
+    /// Returns those of its repositories that cover none of these images.
+    pub fn unmatched<'a>(&'a self, images: &'a [ImageRef]) -> impl Iterator<Item = &'a String> {
+        self.repositories.iter().filter(|pattern| !images.iter().any(|image| covers(pattern, image)))
+    }
+
+    /// Returns the one of its repositories that would cover an image if it ended in `/*`.
+    pub(crate) fn lacking_star(&self, image: &ImageRef) -> Option<&String> {
+        self.repositories.iter().find(|pattern| covers(&format!("{pattern}/*"), image))
+    }
+}
+
+fn covers(pattern: &str, image: &ImageRef) -> bool {
+    // The same registry under other spellings.
+    let host = image.host.to_lowercase().replace("registry-1.docker.io", "docker.io");
+    let repository = format!("{}/{}", host.trim_end_matches(":443"), image.path);
+    fits(pattern, &repository) || fits(pattern, &image.canonical_repository())
 }
 
 /// The question whether an image has a signature that one of some rules accepts.

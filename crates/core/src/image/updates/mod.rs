@@ -82,7 +82,7 @@ fn tagged_image(service: &Service) -> Option<ImageRef> {
     ImageRef::parse(service.image()).ok().filter(|image| image.tag.is_some() && !image.is_id())
 }
 
-fn built(text: &str, facts: &Facts) -> Option<Time> {
+pub(crate) fn built(text: &str, facts: &Facts) -> Option<Time> {
     facts.image_info(&ImageRef::parse(text).ok()?.by_digest(&facts.digest(text)?)).known()?.created()
 }
 
@@ -242,9 +242,10 @@ pub fn pinning<'a>(
     in_force: &str,
     images: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Goal {
-    let (mut text, mut set) = (in_force.to_owned(), BTreeSet::new());
-    for (service, image) in images {
-        set.extend(pins::key_for(world, group, service).map(|key| pins::pin(&mut text, world, group, &key, image)));
-    }
+    let pins: Vec<_> = images
+        .filter_map(|(service, image)| Some((pins::key_for(world, group, service)?, Some(image.to_owned()))))
+        .collect();
+    let mut text = in_force.to_owned();
+    let set = pins::edit(&mut text, world, group, &pins);
     Goal::Pins { group: group.clone(), text, set }
 }

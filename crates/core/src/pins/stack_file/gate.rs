@@ -1,9 +1,10 @@
 //! What a deploy of a stack file would do to pins and rollbacks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::newer_release::supersedes;
 use super::variables::{Variables, replaced};
-use super::yaml::image_lines;
+use super::yaml;
 use crate::history::{DockerRollback, Reversal, RolledBack};
 use crate::image::registry::{FactQuery, Facts};
 use crate::image::{ImageRef, digest_of, is_equivalent, is_named};
@@ -29,12 +30,27 @@ pub struct FileImage {
 /// # Errors
 /// What is wrong, and where.
 pub fn images(stack: &str, text: &str, variables: &Variables) -> Result<Vec<FileImage>, String> {
-    let image = |line: super::yaml::ImageLine| {
-        let text = replaced(&line.text, variables).map_err(|why| format!("line {}: {why}", line.line))?;
-        let image = ImageRef::parse(&text).map_err(|why| format!("line {}: `{text}` is no image: {why}", line.line))?;
-        Ok(FileImage { service: format!("{stack}_{}", line.service), image, line: line.line })
-    };
-    image_lines(text)?.into_iter().map(image).collect()
+    let file = yaml::read(text)?;
+    if let Some((service, line)) = file.without_image.first() {
+        return Err(format!(
+            "line {line}: service `{service}` has no image, so `docker stack deploy` would stop at it"
+        ));
+    }
+    if file.images.is_empty() {
+        return Err("its `services` names no service".to_owned());
+    }
+    let mut all = Vec::new();
+    for yaml::ImageLine { services, text, line, .. } in file.images {
+        let text = replaced(&text, variables).map_err(|why| format!("line {line}: {why}"))?;
+        let image = ImageRef::parse(&text).map_err(|why| format!("line {line}: `{text}` is no image: {why}"))?;
+        all.extend(services.iter().map(|name| FileImage {
+            service: format!("{stack}_{name}"),
+            image: image.clone(),
+            line,
+        }));
+    }
+    all.sort_by(|a, b| a.service.cmp(&b.service));
+    Ok(all)
 }
 
 /// Returns the queries that [`check()`] needs and that are not answered.
@@ -48,13 +64,15 @@ pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
 /// Returns the findings that no check of pins has: about the pins in force, about what was rolled back, and about new services.
 pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
     let lasting = export::lasting_images((group, &Scope::Group), in_force, world, facts);
+    let lasting: BTreeMap<_, _> = lasting.iter().map(|(service, image)| (&service.id, image)).collect();
     let (mut found, stack) = (Vec::new(), quoted(&group.name));
     for FileImage { service: name, image, line } in images {
         let about =
             |severity, code, message: String| Finding::new(severity, code, name.clone(), message).on([name.clone()]);
-        let Some(service) = world.members(group).find(|service| service.name == *name) else {
+        let Some(service) = world.members_named(group, name).find(|service| service.name == *name) else {
             let failed = facts.image(&image.text).failed().map(|why| check::failure(image, why, false));
-            let said = failed.or_else(|| signatures::unsigned(image, facts));
+            // Both are reported, because the first may be allowed.
+            let said = failed.into_iter().chain(signatures::unsigned(image, facts));
             found.extend(said.map(|said| about(said.severity, said.code, said.message).hint(said.hint)));
             continue;
         };
@@ -70,10 +88,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
                 .as_ref()
                 .map_or_else(|| image.text.clone(), |it| format!("{}@{}", image.without_digest(), it.short()))
         );
-        let pinned = lasting
-            .iter()
-            .find(|(one, _)| one.id == service.id)
-            .filter(|_| in_force.effective(group, service).is_some());
+        let pinned = in_force.effective(group, service).and(lasting.get(&service.id));
         if let Some(rollback) = DockerRollback::of(world, group, service)
             && (rollback.image.is_none() || !rollback.edits.is_empty())
             && is_it(rollback.image.unwrap_or(service.image()))
@@ -87,7 +102,11 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));
             found.push(finding.hint(format!("name a build that works; {write} what was restored")));
-        } else if let Some((_, pin)) = pinned.filter(|(_, pin)| is_named(pin, service.image()) && !is_it(pin)) {
+        } else if let Some(pin) = pinned
+            && is_named(pin, service.image())
+            && !is_it(pin)
+            && !supersedes(image, service, facts)
+        {
             let finding = about(
                 Severity::Error,
                 Code::UndoesPin,
@@ -99,4 +118,53 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(service: &str) -> Result<Vec<FileImage>, String> {
+        images("s", &format!("services:\n  a:\n    {service}\n"), &[("V".to_owned(), "1".to_owned())].into())
+    }
+
+    #[test]
+    fn what_docker_reads_is_read() {
+        for rest in [
+            "command: [\n      a\n    ]",
+            "command: [a,\nb]",
+            "labels: {\n    a: b\n}",
+            "user: \"a\nb\"",
+            r#"command: ["a\'b\\'", 'c\']"#,
+            "user:\ta",
+            "\n---\nservices: {b: {image: b}}",
+        ] {
+            let all = read(&format!("image: app:${{V}}-alpine\n    {rest}")).expect(rest);
+            assert_eq!((all.len(), all[0].image.text.as_str()), (1, "app:1-alpine"));
+        }
+    }
+
+    #[test]
+    fn what_docker_refuses_or_misreads_is_refused_with_its_cause() {
+        for (service, cause) in [
+            ("build: .", "line 2: service `a` has no image"),
+            ("image: null", "has no image"),
+            ("image: a\n    image: b", "line 4: duplicate key `image`, already defined in line 3"),
+            ("image: a\n  'a': {image: b}", "duplicate key `a`"),
+            ("image: a\n    labels: {x: 1, x: 2}", "duplicate key `x`"),
+            ("image: app:$V-alpine", "write `${V}-alpine`"),
+            ("image: app:${V:?must-be set}", "Docker ignores V"),
+            ("image: app:${U:-${V}}", "within the default of U"),
+        ] {
+            let why = read(service).unwrap_err();
+            assert!(why.contains(cause), "{why}");
+        }
+    }
+
+    #[test]
+    fn thousands_of_services_share_one_record_of_their_anchor() {
+        let services: Vec<String> = (0..7000).map(|nth| format!("  s{nth}: {{<<: *x}}\n")).collect();
+        let file = yaml::read(&format!("x: &x {{image: a}}\nservices:\n{}", services.concat())).unwrap();
+        assert_eq!((file.images.len(), file.images[0].services.len()), (1, 7000));
+    }
 }

@@ -12,8 +12,21 @@ pub(super) enum Part<'a> {
     Variable(&'a str, &'a str),
 }
 
+fn name_end(text: &str) -> usize {
+    text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len())
+}
+
+/// Returns the names of the variables in any value, also a malformed one.
+pub(super) fn names(text: &str) -> impl Iterator<Item = &str> {
+    let uses = text.split("$$").flat_map(|piece| piece.split('$').skip(1));
+    uses.map(|after| after.trim_start_matches('{')).map(|after| &after[..name_end(after)])
+}
+
+fn starts_with_rule(text: &str) -> bool {
+    text.strip_prefix(':').unwrap_or(text).starts_with(['-', '?'])
+}
+
 pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
-    let name_end = |text: &str| text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
     let mut all = Vec::new();
     while let Some((before, after)) = text.split_once('$') {
         all.push(Part::Text(before));
@@ -24,11 +37,30 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
                 text = &after[1..];
                 continue;
             }
-            None => after.split_at(name_end(after)),
+            None => {
+                let (name, rest) = after.split_at(name_end(after));
+                if starts_with_rule(rest) {
+                    return Err(format!(
+                        "Docker reads `${after}` as `${{{after}}}`, which drops `{rest}`: write `${{{name}}}{rest}`"
+                    ));
+                }
+                (name, rest)
+            }
         };
         let (name, rule) = inner.split_at(name_end(inner));
-        if name.is_empty() || !(rule.is_empty() || rule.trim_start_matches(':').starts_with(['-', '?'])) {
+        if !name.starts_with(|first: char| !first.is_ascii_digit()) || !(rule.is_empty() || starts_with_rule(rule)) {
             return Err(format!("`${{{inner}}}` is no variable that `docker stack deploy` knows"));
+        }
+        if rule.contains("${") {
+            return Err(format!("Docker replaces no variable within the default of {name}"));
+        }
+        // Docker looks for these in this order, anywhere within the braces.
+        if let Some(sign) = [":-", "-"].into_iter().find(|sign| rule.contains(sign))
+            && !rule.starts_with(sign)
+        {
+            return Err(format!(
+                "Docker ignores {name} in `${{{inner}}}`, and takes what follows the `{sign}`: remove that"
+            ));
         }
         all.push(Part::Variable(name, rule));
         text = rest;

@@ -24,7 +24,17 @@ pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithout
 pub(crate) fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let (ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc)) = case.by else { return Vec::new() };
     if !case.facts.needs_signature(case.image) {
-        return Vec::new();
+        return case.each(|_| {
+            let parent = case.facts.trust.iter().find_map(|rule| rule.lacking_star(case.image))?;
+            let message =
+                format!("its signature is not checked: the rule of trust for `{parent}` covers nothing below that");
+            Some(FindingWithoutSubject::new(
+                Severity::Info,
+                Code::NotChecked,
+                message,
+                format!("write `{parent}/*` in `[[trust]]`"),
+            ))
+        });
     }
     case.each(|service| {
         if case.image.digest.is_none() && doc.rules_for(case.group, service).floating == Some(true) {

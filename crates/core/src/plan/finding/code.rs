@@ -481,8 +481,13 @@ codes! {
         "8.4.6 is left out: it changes the data";
         "Pin it yourself if you want it; `pinnace outdated` shows all levels.";
         "the form of the tags, their build times, and the journal";
+    SimilarStack = "similar-stack", "error":
+        "A stack file is checked for a stack that does not exist, and a stack of nearly that name has its services.";
+        "there is no such stack, and `shop` has services of this file";
+        "Correct the name. For the first deploy of a second stack, add `--allow similar-stack`.";
+        "the names of stacks and services";
     UndoesPin = "undoes-pin", "error":
-        "The stack file names another image than the pin that a service runs, so a deploy would replace it.";
+        "The stack file names another image than the pin that a service runs, so a deploy would replace it. A release that is newer than both the pin and the last deploy passes.";
         "line 4 has app:1.0, and the pin is app:1.1";
         "Write the pin into the file with `pinnace pins STACK --write FILE`, or clear it with `--unpin`.";
         "observed with `docker stack deploy` 28";
@@ -492,7 +497,7 @@ codes! {
         "Name a build that works; `pinnace pins STACK --write FILE` writes what was restored.";
         "the journal, and the engine's previous spec";
     NotChecked = "not-checked", "warning about what runs, else info":
-        "A check could not be made, because the registry did not answer pinnace or did not describe the image.";
+        "A check could not be made, because the registry did not answer pinnace or did not describe the image, or because a rule of trust narrowly misses it.";
         "ghcr.io/acme/api:2.8 was not checked: ghcr.io accepts no more requests for now";
         "Follow the hint about the registry, and check again.";
         "the engine's `/distribution` gives only digest and platforms";

@@ -26,8 +26,8 @@ use crate::journal::{ChangeEntry, ChangeSlot, ExternalEvent, GroupHistory, Unwat
 use crate::plan::{EditedObject, Step, Target};
 use crate::swarm::id::{ChangeId, NodeId, ServiceId};
 use crate::swarm::{
-    GroupKey, Health, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates, member_of,
-    nodes_by_id,
+    GroupKey, GroupKind, Health, HealthState, Node, NodeLoads, Service, ServiceMode, Task, TaskState, candidates,
+    member_of, nodes_by_id,
 };
 use crate::text::name_list::plural;
 use crate::text::problem::Problem;
@@ -271,6 +271,25 @@ impl World {
     /// Iterates over a group's services, sorted by member and name; empty for an unknown group.
     pub fn members(&self, group: &GroupKey) -> impl Iterator<Item = &Service> {
         self.member_ids(group).iter().filter_map(|id| self.services.get(id))
+    }
+
+    /// Iterates over the services of a group that have this name, as a service or as a member.
+    pub(crate) fn members_named(&self, group: &GroupKey, name: &str) -> impl Iterator<Item = &Service> + use<'_> {
+        let ids = self.member_ids(group);
+        let mut found: Vec<&Service> = Vec::new();
+        if group.kind == GroupKind::Stack {
+            // A stack can have thousands of services, and each pin looks for its own.
+            let short = name.strip_prefix(&group.name).and_then(|rest| rest.strip_prefix('_'));
+            for member in short.into_iter().chain([name]).collect::<BTreeSet<_>>() {
+                let first = ids.partition_point(|id| self.services.get(id).is_some_and(|it| *member_of(it) < *member));
+                let rest = ids[first..].iter().filter_map(|id| self.services.get(id));
+                found.extend(rest.take_while(|service| member_of(service) == member));
+            }
+        } else {
+            found.extend(self.members(group));
+        }
+        found.retain(|service| service.name == name || member_of(service) == name);
+        found.into_iter()
     }
 
     /// Returns the ids of a group's services, in the order of [`World::members`].

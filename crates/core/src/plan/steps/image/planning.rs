@@ -503,14 +503,18 @@ impl Planner<'_> {
     /// image, that pin is changed; otherwise each service gets its own pin.
     fn accept(&mut self, drifted: &[(Service, Drift)]) {
         let mut text = self.pins_before.clone().unwrap_or_default();
+        let doc = pins::read(&text);
+        let (mut edits, mut keys) = (Vec::new(), BTreeSet::new());
         for (service, drift) in drifted {
-            let doc = pins::read(&text);
             let same =
                 |other: &Service| drifted.iter().any(|(one, _)| one.id == other.id && one.image() == service.image());
-            let mut covered = self.world.members(self.group).filter(|it| pins::covers(&drift.key, self.group, it));
+            let mut covered = pins::covered_by(&drift.key, self.group, self.world).into_iter();
             let key = if covered.all(same) { drift.key.clone() } else { self.own_key(&doc, service) };
-            text = pins::set(&text, &key, service.image());
+            if keys.insert(key.clone()) {
+                edits.push((key, Some(service.image())));
+            }
         }
+        pins::edit_as_read(&mut text, &doc, edits);
         self.pins_after = Some(text);
     }
 }

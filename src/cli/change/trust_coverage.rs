@@ -1,0 +1,33 @@
+//! What the rules of trust cover. A rule that misses its images lets them pass unsigned.
+
+use pinnace_core::image::ImageRef;
+use pinnace_core::image::registry::signature::TrustRule;
+use pinnace_core::swarm::world::World;
+
+use crate::cli::connect::session::Session;
+
+#[derive(serde::Serialize)]
+pub(super) struct Coverage {
+    pub repositories: Vec<String>,
+    pub images: usize,
+}
+
+impl Coverage {
+    pub fn of(rule: &TrustRule, images: &[ImageRef]) -> Self {
+        Self {
+            repositories: rule.repositories.clone(),
+            images: images.iter().filter(|image| rule.covers(image)).count(),
+        }
+    }
+}
+
+/// Names the repositories of rules that cover neither one of these images nor one of the swarm.
+pub(super) fn warn_of_idle_rules(session: &Session, world: &World, mut images: Vec<ImageRef>) {
+    images.extend(world.services.values().filter_map(|service| ImageRef::parse(service.image()).ok()));
+    for pattern in session.config.settings.trust.iter().flat_map(|rule| rule.unmatched(&images)) {
+        let hint = if pattern.ends_with('*') { "" } else { "; hint: add `/*` for the repositories below it" };
+        session
+            .out
+            .note(&format!("warning: `{pattern}` in `[[trust]]` covers no image of this check or this swarm{hint}"));
+    }
+}
